@@ -23,7 +23,7 @@ components:
             - Learner
             - Candidate
             - Shutdown
-          description: "Shutdown: the node is in quarantine"
+          description: "Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data"
         current_term:
           type: integer
           minimum: 0
@@ -296,7 +296,7 @@ components:
         leader_priority:
           type: integer
           minimum: 0
-          description: The preference for this node as the leader
+          description: The preference for this node as the leader. Higher numbers are preferred
         clock_skew_ms:
           type:
             - number
@@ -392,7 +392,7 @@ components:
               - id
               - name
               - reason
-          description: Invited learners that were refused in the last few seconds
+          description: Invited learners (read-only nodes that join with an invitation) that were refused in the last few seconds
         expiries:
           type: array
           items:
@@ -520,7 +520,7 @@ components:
                 description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
               watched:
                 type: boolean
-                description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
+                description: Whether regular backups are expected in this place (a folder or bucket prefix). If not, the place is never reported as overdue
             required:
               - name
               - cluster

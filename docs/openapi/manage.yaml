@@ -148,7 +148,7 @@ components:
             type:
               - string
               - "null"
-          description: The hidden values by path. The first page also lists those above the requested path, as null if the caller may not read them
+          description: The hidden values (such as /a while /a/b exists), by path. The first page also lists those above the requested path, as null if the caller may not read them
         cursor:
           type:
             - string
@@ -427,7 +427,7 @@ components:
           type:
             - string
             - "null"
-          description: The command in the remedy, if it is safe to run as it is
+          description: The command that `remedy` suggests, if it is safe to run unchanged
         vm:
           type:
             - object
@@ -1277,7 +1277,7 @@ components:
                       - snippet
                       - plain
                       - unknown
-                    description: Whether the VM's cloud-init drive has metad's snippet. Absent without a drive
+                    description: Whether the VM's cloud-init drive has metad's snippet, which makes the guest fetch its boot files from metad. Absent without a drive
                   reboot:
                     type: string
                     enum:
@@ -1796,7 +1796,7 @@ components:
           type:
             - string
             - "null"
-          description: Null for a range, and for a host that will be a reader once it gets an address
+          description: Null for a range, and for a host that will be able to read the path once it gets an address
         range:
           type:
             - string
@@ -1810,7 +1810,7 @@ components:
           type: array
           items:
             type: string
-          description: Up to 16 keys of the reader's mapping through which the requested data appears below /self
+          description: The mapping keys (up to 16) under which this reader sees the requested data in /self
         rule:
           type:
             - string
@@ -1874,7 +1874,7 @@ components:
               - node
               - cause
               - time
-          description: Requests before these times may be missing
+          description: Gaps in the request logs of the nodes. Requests before the time of a gap may be missing
       required:
         - requests
         - truncated
@@ -2388,7 +2388,7 @@ components:
               type: integer
             erased:
               type: boolean
-              description: Whether an erase removes the hidden values. False below feature level 4
+              description: Whether an erase removes the hidden values (such as /a while /a/b exists). False below feature level 4
           required:
             - count
             - erased
@@ -2763,7 +2763,7 @@ components:
             - Learner
             - Candidate
             - Shutdown
-          description: "Shutdown: the node is in quarantine"
+          description: "Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data"
         current_term:
           type: integer
           minimum: 0
@@ -3036,7 +3036,7 @@ components:
         leader_priority:
           type: integer
           minimum: 0
-          description: The preference for this node as the leader
+          description: The preference for this node as the leader. Higher numbers are preferred
         clock_skew_ms:
           type:
             - number
@@ -3132,7 +3132,7 @@ components:
               - id
               - name
               - reason
-          description: Invited learners that were refused in the last few seconds
+          description: Invited learners (read-only nodes that join with an invitation) that were refused in the last few seconds
         expiries:
           type: array
           items:
@@ -3260,7 +3260,7 @@ components:
                 description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
               watched:
                 type: boolean
-                description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
+                description: Whether regular backups are expected in this place (a folder or bucket prefix). If not, the place is never reported as overdue
             required:
               - name
               - cluster
@@ -3557,7 +3557,7 @@ components:
             - Learner
             - Candidate
             - Shutdown
-          description: "Shutdown: the node is in quarantine"
+          description: "Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data"
         current_term:
           type: integer
           minimum: 0
@@ -3856,7 +3856,7 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: The preference for this node as the leader
+          description: The preference for this node as the leader. Higher numbers are preferred
         clock_skew_ms:
           type:
             - number
@@ -3966,7 +3966,7 @@ components:
               - id
               - name
               - reason
-          description: Invited learners that were refused in the last few seconds
+          description: Invited learners (read-only nodes that join with an invitation) that were refused in the last few seconds
         expiries:
           type:
             - array
@@ -4096,7 +4096,7 @@ components:
                 description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
               watched:
                 type: boolean
-                description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
+                description: Whether regular backups are expected in this place (a folder or bucket prefix). If not, the place is never reported as overdue
             required:
               - name
               - cluster
@@ -12724,7 +12724,7 @@ paths:
           in: query
       responses:
         "200":
-          description: The networks with the most refused guests first
+          description: The counts of each network. Networks with the most refused guests come first
           headers:
             X-Metad-RequestID:
               description: The ID of the request in the audit, error and debug logs
@@ -12833,9 +12833,9 @@ paths:
             type: integer
             minimum: 1
             maximum: 31536000
-            description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period then makes no host `unknown`
+            description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period does not cause the state `unknown` for any host
           required: false
-          description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period then makes no host `unknown`
+          description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period does not cause the state `unknown` for any host
           name: active
           in: query
         - schema:
@@ -16073,7 +16073,7 @@ paths:
                       - bridge
                     additionalProperties: false
                   maxItems: 256
-                  description: The bridges and VLANs of those networks. Assignments of other networks to these bridges and VLANs are then refused
+                  description: The bridges and VLANs of the networks in `networks`. Assignments of other networks to these bridges and VLANs are then refused
                 managedBridges:
                   type: array
                   items:
@@ -16366,7 +16366,7 @@ paths:
                           type:
                             - string
                             - "null"
-                          description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
+                          description: The gateway's release. If the gateway has sent no report, this field, `guard`, `authorities` and `counts` are null
                         guard:
                           type:
                             - boolean
@@ -16565,7 +16565,7 @@ paths:
                           type:
                             - string
                             - "null"
-                          description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
+                          description: The gateway's release. If the gateway has sent no report, this field, `guard`, `authorities` and `counts` are null
                         guard:
                           type:
                             - boolean
@@ -16833,7 +16833,7 @@ paths:
                     type:
                       - string
                       - "null"
-                    description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
+                    description: The gateway's release. If the gateway has sent no report, this field, `guard`, `authorities` and `counts` are null
                   guard:
                     type:
                       - boolean
@@ -17031,7 +17031,7 @@ paths:
                     type:
                       - string
                       - "null"
-                    description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
+                    description: The gateway's release. If the gateway has sent no report, this field, `guard`, `authorities` and `counts` are null
                   guard:
                     type:
                       - boolean
@@ -20093,7 +20093,7 @@ paths:
                               description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
                             watched:
                               type: boolean
-                              description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
+                              description: Whether regular backups are expected in this place (a folder or bucket prefix). If not, the place is never reported as overdue
                           required:
                             - name
                             - cluster
@@ -20215,7 +20215,7 @@ paths:
                       description: "The name of a backup place: a folder, or a prefix in a bucket"
                     scheduled:
                       type: boolean
-                      description: Whether backups to this place are scheduled. If false, the place is monitored for overdue backups only after its second backup
+                      description: Whether backups to this place (folder or bucket prefix) are scheduled. If false, the place is monitored for overdue backups only after its second backup
                     checked:
                       type: boolean
                       description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix

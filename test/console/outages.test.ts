@@ -126,7 +126,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await direct.sees('<b>web (2) on hv1');
     await direct.link('Make it a host: 52:54:00:00:00:13@lan').click();
     await direct.button('Review changes').click();
-    await direct.sees('b-web-2 has no boot files, so a VM that waits');
+    await direct.sees('b-web-2 has no boot files, so a VM that was waiting');
     await direct.submit('Add the host');
     expect(await client.hosts.get('b-web-2')).toMatchObject({ value: { instanceId: VM_UUID } });
     expect(await ask()).toMatchObject({ status: 200, text: 'web', host: 'b-web-2' });

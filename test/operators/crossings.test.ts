@@ -323,7 +323,7 @@ describe('a new lease', () => {
     const site = await restricted(BLUE);
     await site.must(release, `host edit ${BLUE} --allow /nodes/x`, 'host edit web --path site=/other');
     expect(await site.must('host show web')).toMatch(
-      /the next address in red gets at most this access:\n.*forbid \/roles\/web\/secret/s,
+      /the host's next address in red gets at most this access:\n.*forbid \/roles\/web\/secret/s,
     );
     await site.must('put /nodes/x 1', bind);
     expect([
@@ -335,7 +335,7 @@ describe('a new lease', () => {
   test('is a copy of another address at level 3, as the log of that release says; the release warns', async () => {
     const site = await restricted(BLUE, 3);
     expect(await warningsOf(site, release)).toEqual([
-      'this lets the next address of the host "web" in the network red read "/roles/web/secret", which was forbidden',
+      'this lets the next address that the host "web" gets in the network red read "/roles/web/secret", which was forbidden',
     ]);
     await site.must(bind);
     expect(await site.read('10.0.0.9@red', SECRET)).toBe('s');

@@ -191,7 +191,7 @@ function testWithOneNode(name: 'SeaweedFS' | 'Swift', start: () => Promise<S3Ser
       const backUp = ['backup', at(variable), recipient, '--keep', '1'];
       expect(await runWith('wrong', '127.0.0.0/8', ...backUp)).toEqual(ended(0, 'recorded it'));
       expect(await runWith('wrong', 'other', ...backUp)).toEqual(
-        ended(1, `the proxy http://${proxy.host} of ${variable}`),
+        ended(1, `the proxy http://${proxy.host} set in ${variable}`),
       );
       expect(await runWith('hush', 'other', ...backUp)).toEqual(ended(0, 'removed 1 older backup'));
       expect(await runWith('hush', 'other', 'verify', at(variable), '--identity', key)).toEqual(

@@ -127,7 +127,7 @@ describe('the runbooks', () => {
     await onNode('echo election_timeout: 5ms >> /etc/metad/metad.yaml');
     await operate('scp metad_*.deb root@10.0.0.1:/tmp/metad.deb');
     expect(await onNode('dpkg --install /tmp/metad.deb 2>&1')).toMatch(
-      /expected a time .*still runs the old one/s,
+      /expected a duration .*still runs the old one/s,
     );
     expect(await pidOfNode()).toBe(pid);
     await onNode('sed -i /election_timeout/d /etc/metad/metad.yaml');

@@ -127,7 +127,7 @@ export function accessFlows(stage: Stage): void {
     expect(await scoped.button('Edit rules').count()).toBe(0);
     await client.hosts.put('parked', { addresses: [], cloudInit: { 'user-data': '#cloud-config\n' } });
     await scoped.go('#/hosts/parked');
-    await scoped.sees('your token may not read the stored one');
+    await scoped.sees('your token is not allowed to read the stored file');
 
     const guarded = await client.hosts.patch('web-1', { rules: [] });
     const free = await client.hosts.patch('canary-1', { rules: [] });

@@ -226,7 +226,7 @@ test('only the bucket is reached through a proxy, whose password is never shown'
     PLACE,
   );
   expect(refused).toEqual(
-    ended(1, `through the proxy http://${host} of https_proxy: the proxy returned 407`),
+    ended(1, `through the proxy http://${host} set in https_proxy: the proxy returned 407`),
   );
   expect(refused.output).not.toContain('hush');
 });

@@ -145,7 +145,7 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
     new RegExp(`warning: node ${id} did not respond.*\nweb-1\nweb-3\n.*\n.*0 behind and 2 unknown`),
   );
   expect(output).toMatch(
-    /has been unreachable for \d+s\. Start the node, or ignore it by running this command with an --active time shorter than that/,
+    /has been unreachable for \d+s\. Start the node, or ignore it by running this command with an --active duration shorter than that/,
   );
   expect(await ok(`rollout ${version} --active 1h`)).toContain('2 unknown');
   await waitUntil(

@@ -63,7 +63,7 @@ function copyDisk(id: number): () => void {
 }
 
 const SET_BACK =
-  /quarantined, because its disk was rolled back, .* had entry \d+ and was in term \d+, and node \d remembers entry \d+ and term \d+. Stop it and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
+  /quarantined, because its disk was rolled back, .* had entry \d+ and was in term \d+, but node \d remembers that it had reached entry \d+ and term \d+. Stop it and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
 
 async function expectSetBack(id: number): Promise<void> {
   await waitUntil(

@@ -133,7 +133,7 @@ test.for([true, false])('host show explains a VM with the former UUID; same MAC:
   const restored = site.create({ name: 'restored', uuid, ...(hasMac && { mac }) });
   expect(await site.boot(restored)).toBe('');
   const shown = await ok(`host show ${host}`);
-  expect(shown).toMatch(/"restored" on hv1 is not served.*instance id.*of its own/);
+  expect(shown).toMatch(/"restored" on hv1 does not get this host's metadata.*instance id.*of its own/);
   site.vms.delete(vm);
   const pruned = await ok('host prune --yes');
   expect(pruned).toMatch(/gone: 0 of.*other UUID: the VM "restored".*of its own/s);

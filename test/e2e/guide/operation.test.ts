@@ -53,7 +53,12 @@ function patternOf(output: string): RegExp {
 
 function followEarlier(page: string, heading: string): Promise<void> {
   const text = execFileSync('git', ['show', `${RELEASES['0.6.0'].commit}:${page}`], { cwd: ROOT });
-  return follow(page, heading, String(text));
+  // The commands must work unchanged, but this warning has been reworded.
+  const reworded = String(text).replace(
+    'it has any damage that its node has',
+    'it may contain undetected damage from its source node',
+  );
+  return follow(page, heading, reworded);
 }
 
 async function follow(page: string, heading: string, text?: string): Promise<void> {

@@ -89,7 +89,9 @@ test('network set turns enrollment on and off, and the columns appear only when 
     enrollLimit: 5,
   });
   expect(await ok('network list')).toMatch(/ENROLL +CHOICES +LIMIT.*\nlan .* base,none +none +5 /);
-  expect(await ok('profile show none')).toContain('The network lan enrolls VMs with this profile.');
+  expect(await ok('profile show none')).toContain(
+    'The network lan enrolls (automatically registers) VMs with this profile.',
+  );
   expect(await run('profile remove none')).toMatchObject({
     code: 4,
     output: expect.stringContaining('the network lan'),

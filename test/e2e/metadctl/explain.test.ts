@@ -91,11 +91,11 @@ test('explain says why a host sees nothing', async () => {
   expect(await run('explain', '10.0.0.99')).toEqual({
     code: 0,
     output:
-      '10.0.0.99 sees nothing: it has neither a mapping nor rules.\n' +
+      '10.0.0.99 sees nothing: it has neither a /self mapping nor access rules.\n' +
       'To add it, run metadctl host add NAME 10.0.0.99.\n',
   });
   expect((await run('explain', '10.0.0.11', '/self/typo')).output).toContain(
-    'no key of its mapping leads to',
+    'no key of its /self mapping leads to',
   );
   expect(await run('explain', 'typo')).toMatchObject({ code: 3 });
 });

@@ -33,7 +33,10 @@ test.for(['/', '/r/team'])(
   async (read) => {
     await admin().data.merge('/r/team/a', 'x');
     const { code, output } = await run(await teamToken(read), 'delete /r/team/a');
-    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('/r has a hidden value') });
+    expect({ code, output }).toEqual({
+      code: 0,
+      output: expect.stringContaining('/r has a value that is hidden'),
+    });
     expect(output).not.toContain(SECRET);
   },
 );

@@ -290,7 +290,7 @@ test('a new host without boot files gets a warning where VMs wait for their regi
   writeFileSync(join(folder, 'a.sh'), '#!/bin/a');
   writeFileSync(join(folder, 'vms.csv'), 'Name,IP,Boot\nh-1,10.8.0.1,a.sh\nh-2,10.8.0.2,\nh-3,10.8.0.3,');
   const add = async (...args: string[]) => (await run('host', 'add', 'h-1', ...args, '--dry-run')).output;
-  expect(await add('10.8.0.1@held')).toContain('h-1 has no boot files, so a VM that waits');
+  expect(await add('10.8.0.1@held')).toContain('h-1 has no boot files, so a VM that was waiting');
   expect(await add('10.8.0.1@held', '--cloud-init', join(folder, 'a.sh'))).not.toContain('no boot files');
   expect(await add('10.8.0.1@red')).not.toContain('no boot files');
   const flags = ['--network', 'held', '--cloud-init-column', 'Boot', '--dry-run'];

@@ -80,7 +80,7 @@ test('setup explains a mistake, and succeeds once it is corrected', LONG, async 
   expect((await lab.run('10.0.0.2', 'metadctl setup')).output).toContain(
     'needs systemd and the Debian package',
   );
-  expect(await fails('metadctl setup --bridge br7')).toMatch(/has no br7, only lo, /);
+  expect(await fails('metadctl setup --bridge br7')).toMatch(/has no network interface br7, only lo, /);
   expect(await fails('metadctl setup --address 10.0.0.77')).toContain('does not have the address 10.0.0.77');
   await lab.ok(ONE, 'ip address add 10.0.7.1/24 dev other');
   expect(await fails('metadctl setup')).toMatch(/has 10\.0\.\d\.1, 10\.0\.\d\.1; choose .* --address/);

@@ -675,7 +675,7 @@ describe('security', () => {
     const path = file('the-new-token\r\n  the-old-token\n');
     expect(config(['--cluster_token_file', path]).clusterTokens).toEqual(['the-new-token', 'the-old-token']);
     expect(errors(['--cluster_token_file', file('one\ntwo\nthree')])[0]).toMatch(
-      /at most one more on the next line$/,
+      /at most one more token on the next line$/,
     );
   });
 

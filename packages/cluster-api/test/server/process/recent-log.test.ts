@@ -35,7 +35,7 @@ test('omits unknown text fields, binary data, error messages and standard error'
 
 test('keeps causes and routes, but not the names in them', () => {
   logger.info(
-    'the feature level stays at 8, and this node allows 9: node 3 runs a release that supports only levels up to 8',
+    'the feature level stays at 8, although this node allows 9: node 3 runs a release that supports only levels up to 8',
   );
   logger.info({ reason: 'getaddrinfo ENOTFOUND swordfish' }, 'preCandidate in term 1');
   logger.info({ audit: { status: 200, path: '/v1/credentials/swordfish' } }, 'audit');

@@ -66,7 +66,7 @@ test.for<[string, TestVm, RegExp, object?]>([
   [
     'a NIC of a host',
     vm(9, { nics: [nic(9), nic(2)] }),
-    /the VM is already registered; .* show db-\S+ Check before metadctl host bind/,
+    /the VM is already registered; .* show db-\S+ Check that it is the same VM before you run metadctl host bind/,
   ],
   ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM is already registered; .* show ENROLLED/],
   [
@@ -77,7 +77,7 @@ test.for<[string, TestVm, RegExp, object?]>([
   [
     "an admin's instance id",
     vm(9, { uuid: uuidOf(2) }),
-    /an existing host has the VM's UUID; .* show db-\S+ Check before metadctl host bind/,
+    /an existing host has the VM's UUID; .* show db-\S+ Check that it is the same VM before you run metadctl host bind/,
   ],
   ["another VM's UUID", vm(9, { uuid: uuidOf(1) }), /an existing host has the VM's UUID; .* show ENROLLED/],
   ['no UUID', vm(9, { uuid: '' }), /reports no UUID for the VM; .*host add with --profile$/],

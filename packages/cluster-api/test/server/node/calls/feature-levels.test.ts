@@ -90,7 +90,7 @@ test('a member with an older release holds the level back, and the leader logs w
   said.set(other, NEWEST);
   await told(
     new RegExp(
-      `^the feature level stays at 1, and this node allows 3: node ${old} runs a release that supports only levels up to 1$`,
+      `^the feature level stays at 1, although this node allows 3: node ${old} runs a release that supports only levels up to 1$`,
       'm',
     ),
   );

@@ -80,7 +80,7 @@ test('a node finds that its own disk was set back from what a peer remembers', (
   expect(remembering({ end: 7 }).disks.describeLoss(peer, 'one')).toBeNull();
   const { disks } = remembering({ end: 6 });
   expect(disks.describeLoss(peer, 'one')).toMatch(
-    /rolled back.* had entry 6 and was in term 3, and node 2 remembers entry 7 and term 3/,
+    /rolled back.* had entry 6 and was in term 3, but node 2 remembers that it had reached entry 7 and term 3/,
   );
   expect(disks.describeLoss(peer, 'another disk')).toBeNull();
   expect(disks.describeLoss({ node: nodeId(2) }, 'one')).toBeNull();

@@ -96,7 +96,7 @@ test.for<[string, Change]>([
 ])('nothing is listed if a gateway %s', async ([, change]) => {
   const { cluster, second } = await twoGateways();
   await change(cluster, second);
-  expect(await orphans(cluster)).toMatch(/^409 [^:]*: hv2 has sent no list to this node\. /);
+  expect(await orphans(cluster)).toMatch(/^409 [^:]*: hv2 has sent no list of its VMs to this node\. /);
 });
 
 test('nothing is listed if a gateway has never been heard, or has a problem, or if the network has none', async () => {
