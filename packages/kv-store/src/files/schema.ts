@@ -58,14 +58,14 @@ export function ownDefinitions(db: Database.Database, format: Schema, schema = '
  */
 export function findSchemaDamage(db: Database.Database, format: Schema, schema = 'main'): string | null {
   if (db.pragma(`${schema}.quick_check(sqlite_schema)`, { simple: true }) !== 'ok')
-    return 'a page of its schema is corrupt';
+    return 'a page of its SQLite schema is corrupt';
   const rows = readSchema(db, schema);
   // SQL ignores the case of a name, but queries of the schema do not.
   if (rows.some(({ type, name, tbl_name }) => /[A-Z]/.test(`${type}${name}${tbl_name}`)))
-    return 'a table or index name in its schema is corrupt';
+    return 'a table or index name in its SQLite schema is corrupt';
   for (const [name, own] of ownDefinitions(db, format, schema)) {
     const sql = rows.find((row) => row.name === name)?.sql;
-    if (typeof sql !== 'string') return `its schema is missing the table or index ${name}`;
+    if (typeof sql !== 'string') return `its SQLite schema is missing the table or index ${name}`;
     const found = clausesOf(sql.replace(`"${name}"`, name));
     if (!clausesOf(own).every((clause) => found.includes(clause)))
       return `its SQL definition of ${name} differs from the expected schema`;

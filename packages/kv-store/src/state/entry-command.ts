@@ -29,6 +29,10 @@ function decodeEntryCommand(entry: Entry, bytes: Uint8Array): Command {
   } catch (error) {
     if (!(error instanceof CommandFormatError)) throw error;
     const what = `entry ${entry.index} of term ${entry.term} holds a command that cannot be read: ${error.message}`;
-    throw new StoreError('damaged', `${what}; run the release that wrote it`, { cause: error });
+    throw new StoreError(
+      'damaged',
+      `${what}; run the release that wrote it, because this release cannot apply the Raft log from this entry on`,
+      { cause: error },
+    );
   }
 }

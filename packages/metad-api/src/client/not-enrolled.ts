@@ -25,41 +25,41 @@ export function hostArgument(name: string): string {
 /** A request can't tell a VM that has changed from a copy of it. The host's condition can. */
 const seeHost = (host = '') => `see metadctl host show ${hostArgument(host)}`;
 const NO_BLIND_BIND =
-  'Check that it is the same VM before you run metadctl host bind, or two VMs may share a host';
-const REBOOT = 'reboot the VM unless it continues to boot by itself';
+  "Check that this VM is the host's own VM before you run metadctl host bind. Otherwise two VMs may share the host";
+const REBOOT = 'reboot the VM if its boot does not continue';
 
 /**
  * The problem and the remedy of each cause. The tools of release 0.7.0 split a reason at its first semicolon, and look
  * for the words `metadctl host bind` in it.
  */
 const WORDS = {
-  macReused: ({ nic = 'its MAC address', host }) => [
+  macReused: ({ nic = "the VM's MAC address", host }) => [
     `${nic} is enrolled for another VM, as the host ${host}`,
-    `if the VM is new, give it another MAC address. Otherwise ${seeHost(host)}`,
+    `if the refused VM is new, change its MAC address. If it is the host's own VM, ${seeHost(host)}`,
   ],
   uuidLost: ({ host }) => [
-    `${host} serves only the VM with its UUID, and the gateway reports no UUID`,
+    `the host ${host} serves only the VM with its UUID, but the gateway reports no UUID for this VM`,
     "restore the VM's UUID, or upgrade the gateway if it runs 0.6.0",
   ],
   nicHasGrant: ({ nic }) => [
-    `its NIC ${nic} already has a mapping or rules`,
-    "remove the NIC's mapping and rules, or use metadctl host add with --profile",
+    `the VM's NIC ${nic} already has a mapping or access rules`,
+    "remove the NIC's mapping and rules, or register the VM manually using metadctl host add with --profile",
   ],
   vmHasHost: ({ host }) => ['the VM is already registered', `${seeHost(host)}. ${NO_BLIND_BIND}`],
   uuidTaken: ({ host }) => [
     "an existing host has the VM's UUID",
-    `if the VM is a clone, give it a new UUID. Otherwise ${seeHost(host)}. ${NO_BLIND_BIND}`,
+    `if the VM is a clone, give the clone a new UUID. If the VM is not a clone, ${seeHost(host)}. ${NO_BLIND_BIND}`,
   ],
   otherTenant: ({ nic, host }) => [
-    `its MAC address is registered as ${nic} for the host ${host}, which belongs to another tenant`,
-    "if the VM belongs to that host, connect it to that tenant's network, then stop and start the VM. Otherwise give the VM another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
+    `the VM's MAC address is registered as ${nic} for the host ${host}, which belongs to another tenant`,
+    "if the VM belongs to that host, connect the VM to a network of the host's tenant, then stop and start the VM. If the VM is unrelated, change its MAC address. For other cases, see docs/operations/enrollment.md#the-tenant-boundary",
   ],
   noUuid: () => [
     'the gateway reports no UUID for the VM',
-    'give the VM a UUID, upgrade the gateway if it runs 0.6.0, or use metadctl host add with --profile',
+    'give the VM a UUID, upgrade the gateway if it runs 0.6.0, or register the VM manually using metadctl host add with --profile',
   ],
   tooManyProfiles: ({ limit }) => [
-    `its tags select more than ${limit} profiles`,
+    `the VM's tags select more than ${limit} profiles`,
     'remove some tags from the VM',
   ],
   networkFull: ({ limit, network }) => [
@@ -70,7 +70,7 @@ const WORDS = {
     'the VM has not requested boot files, or its host record was removed afterwards',
     `run metadctl host enroll ${nic}`,
   ],
-  tooFast: ({ limit }) => [`its gateway is trying to enroll more than ${limit} VMs at once`, REBOOT],
+  tooFast: ({ limit }) => [`the VM's gateway is trying to enroll more than ${limit} VMs at once`, REBOOT],
   noQuorum: () => ['this node cannot reach a quorum', `see metadctl status, and ${REBOOT}`],
   needsVoter: () => [
     'an invited learner (a read-only node that has joined with an invitation) cannot enroll a VM',

@@ -184,12 +184,12 @@ export function findRepairFaults({ members }: ClusterView): Fault[] {
     const age = formatSpan(Math.max(0, Date.now() - Date.parse(time)));
     if (cause === 'deletedFile')
       return {
-        fault: `node ${id} saved its state in a new file ${age} ago: ${printable(reason)}`,
+        fault: `node ${id} saved its state database in a new file ${age} ago: ${printable(reason)}`,
         remedy: `find out what deletes or replaces files in the data directory of node ${id}, such as a cleanup job`,
       };
     const kept = file === null ? '' : `. It keeps the replaced state in ${printable(file)}`;
     return {
-      fault: `node ${id} replaced its state ${age} ago: ${printable(reason)}${kept}`,
+      fault: `node ${id} replaced its state database ${age} ago: ${printable(reason)}${kept}`,
       remedy: `check the disk and the memory of node ${id}`,
     };
   });

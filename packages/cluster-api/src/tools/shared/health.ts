@@ -136,7 +136,7 @@ function findWriteFault(view: ClusterView): Fault | null {
   const { state_bytes: used, max_state_bytes: limit } = leader;
   if (limit && (used ?? 0) >= limit)
     return {
-      fault: `the state is full: the leader, node ${leader.id}, allows ${formatBytes(limit)}`,
+      fault: `the cluster's replicated state is full: the leader, node ${leader.id}, allows ${formatBytes(limit)}`,
       remedy: 'delete data, or raise max_state_size on all voters',
     };
   if (spareVoters(view, ({ isWorking, status }) => isWorking && !status?.disk_short) >= 0) return null;

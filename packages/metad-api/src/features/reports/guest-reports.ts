@@ -61,7 +61,8 @@ const REPORTS_OFF: Problem = {
 };
 const RELAYED: Problem = {
   reason: 'forbidden',
-  message: 'a report must come from the machine itself, not from a web page or through an unknown proxy',
+  message:
+    'a guest report must come from the machine itself, not from a web page or through an unknown proxy',
 };
 const OTHER_INSTANCE: Problem = {
   reason: 'conflict',
@@ -76,7 +77,9 @@ const NOT_PASSED_ON: Problem = {
   reason: 'forbidden',
   message: "this node may not forward guests' reports to the leader; send the report to a voter",
 };
-const TOO_OFTEN = tooManyRequests(`a host can post a report only every ${POST_INTERVAL_MS / 1000} seconds`);
+const TOO_OFTEN = tooManyRequests(
+  `a host can post a guest report only every ${POST_INTERVAL_MS / 1000} seconds`,
+);
 
 interface ReportParts {
   readonly replica: Replica;
@@ -190,11 +193,11 @@ export class GuestReports {
       stored = this.#readStored(request, reporter, part);
       // The outcome's own message describes the cluster, which a guest must not learn about.
       if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)
-        return unavailable('the report may not have been stored; send it again');
+        return unavailable('the guest report may not have been stored; send it again');
     }
     if (stored.type === 'problem') return stored.problem;
     if (stored.value === null)
-      return unavailable('the report was reset while it was being stored; send it again');
+      return unavailable('the guest report was reset while it was being stored; send it again');
     return stored.value === value ? null : REPORTED;
   }
 

@@ -47,7 +47,8 @@ export function readBootReport(body: string): Checked<SentReport> {
     if (key === null) return refuse(badRequest(`${JSON.stringify(name)}: expected an SSH public key`));
     keys.add(key);
   }
-  if (keys.size > MAX_KEYS) return refuse(badRequest(`a report can have at most ${MAX_KEYS} keys`));
+  if (keys.size > MAX_KEYS)
+    return refuse(badRequest(`a phone_home report can have at most ${MAX_KEYS} SSH host keys`));
   const report: BootReport = { hostname, fqdn, keys: [...keys].sort() };
   return ok({ instanceId, value: JSON.stringify(report) });
 }

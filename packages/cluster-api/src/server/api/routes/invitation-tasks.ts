@@ -110,7 +110,7 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
   const voterList = deps.voterLists.last;
   if (voterList === undefined)
     return unavailable(
-      "the leader has not published the voters' keys yet, and an invitation must contain them: try again",
+      "the leader has not published the voters' public keys yet, and an invitation must contain them: try again",
     );
   const described = replicated.read((stored) => describe(made, stored, replicated));
   const addresses = voterList.voters.map(({ addr }) => addr);

@@ -91,7 +91,7 @@ export class LargeWrites {
       return repeat && { type: 'done', ...repeat, membership: EMPTY_MEMBERSHIP };
     } catch (error) {
       node.fail(error);
-      return { type: 'unknown', message: 'this node could not read its state' };
+      return { type: 'unknown', message: 'this node could not read its state database' };
     }
   }
 

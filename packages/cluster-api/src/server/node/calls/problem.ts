@@ -32,7 +32,7 @@ function refusalProblem(error: CallError): Problem {
     }
     case 'stateFull': {
       const limit = `max_state_size is ${error.maxBytes} bytes`;
-      const message = `the state is full (${limit}): delete something first, or raise that limit`;
+      const message = `the cluster's replicated state is full (${limit}): delete something first, or raise that limit`;
       return { reason: 'stateFull', message };
     }
     case 'disksFull': {

@@ -347,7 +347,7 @@ export class Comparisons {
     store.setDisputed(true);
     // If the integrity check fails on all voters, the check itself may be wrong, and must not stop them all.
     if (this.#corruption !== null && round.hasWholeVoter)
-      onCorrupt(`its state is corrupt (${this.#corruption})`, round);
+      onCorrupt(`its state database is corrupt (${this.#corruption})`, round);
   }
 
   #answer(waiter: Waiter, round: Round | null): void {
@@ -393,7 +393,10 @@ export class Comparisons {
     }
     const { index } = round.start;
     const difference = `its rows at index ${index} differ from those of ${nameNodes(round.verdict.agreeing)}`;
-    onOutvoted(this.#corruption === null ? difference : `its state is corrupt (${this.#corruption})`, round);
+    onOutvoted(
+      this.#corruption === null ? difference : `its state database is corrupt (${this.#corruption})`,
+      round,
+    );
   }
 }
 

@@ -136,7 +136,7 @@ export class Repair {
     // stored value.
     const reason =
       error instanceof StoreError
-        ? 'SQLite reports its state as corrupt'
+        ? 'SQLite reports its state database as corrupt'
         : 'it could not apply a log entry to its state database';
     // The damage is not marked as `lasting`, because if a bug is the cause, the next release can continue with this
     // state.
@@ -253,7 +253,7 @@ export class Repair {
     logger.warn(
       // The file gets this name a moment later, when no thread reads it any more.
       { kept: store.damagedFile && join(dirname(store.damagedFile), DAMAGED_STATE) },
-      'repaired the state; check the disk and the memory of this machine',
+      'repaired the state database; check the disk and the memory of this machine',
     );
     onRepaired();
   }

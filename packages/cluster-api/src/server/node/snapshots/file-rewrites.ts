@@ -150,12 +150,12 @@ export class FileRewrites {
     const { signal } = this.#stopping;
     signal.throwIfAborted();
     const { usedBytes, applied } = store.state;
-    if (applied.index === 0) throw new StoreError('io', 'this node has no state yet');
+    if (applied.index === 0) throw new StoreError('io', 'this node has no data in its state database yet');
     if (spareBytes() < usedBytes) {
       const mebibytes = Math.ceil(usedBytes / 1024 ** 2);
       throw new StoreError(
         'full',
-        `a copy of the state needs ${mebibytes} MiB beyond the disk's reserve; free up disk space`,
+        `a copy of the state database needs ${mebibytes} MiB beyond the disk's reserve; free up disk space`,
       );
     }
     this.progress = 'copying the state';

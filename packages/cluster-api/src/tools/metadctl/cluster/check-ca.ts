@@ -67,7 +67,7 @@ function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict,
   // A gateway with a refused key can't send a report, so its last one may be old.
   if (state === 'refused')
     return fail(
-      'the nodes reject its key, so it cannot report which CAs it trusts; install a new file from metadctl gateway add on its hypervisor',
+      'the nodes reject its gateway key, so it cannot report which CAs it trusts; install a new file from metadctl gateway add on its hypervisor',
     );
   if (state !== 'up')
     return fail(

@@ -65,7 +65,7 @@ export function tableOf(checked: Checked): string {
 function noteOn(node: Compared, { isFromVoter }: Checked): string {
   const { verdict, hash, damage, role, isVoter, isConnected, unconfirmed_copy_of: source } = node;
   if (verdict !== 'absent') {
-    if (hash === null) return 'SQLite reports its state as corrupt';
+    if (hash === null) return 'SQLite reports its state database as corrupt';
     return source === null || verdict === 'agrees' ? '' : `an unconfirmed copy of node ${source}`;
   }
   if (role === 'quarantined') return 'excluded from the cluster until it is rebuilt';
@@ -125,7 +125,7 @@ export function whyNotTrusted(checked: Checked, voter: number): string | null {
     return node?.damage
       ? `it is waiting for a repair: ${printable(node.damage)}`
       : 'it has not reported a hash of its data';
-  if (node.hash === null) return 'its state is corrupt';
+  if (node.hash === null) return 'its state database is corrupt';
   return node.verdict === 'outvoted' ? 'a majority of the voters agrees on different data' : null;
 }
 

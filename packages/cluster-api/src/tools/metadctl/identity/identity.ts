@@ -118,7 +118,7 @@ function keysCommand(options: ProgramOptions): Command {
       const { keys } = await readEnabled(session);
       const listing = new Listing(session, HEADINGS);
       listing.add(keys.map((key) => ({ document: key, cells: cellsOf(key), value: key.id })));
-      listing.end('No voter has published a key yet.');
+      listing.end('No voter has published a signing key yet.');
     }),
   );
 }
@@ -171,7 +171,7 @@ function withdrawCommand(options: ProgramOptions): Command {
         const keys = all.filter((key) => id === 'all' || key.id === id);
         if (keys.length === 0 && id !== 'all')
           throw new CommandError(
-            `there is no key ${printable(id)}; see metadctl identity keys`,
+            `there is no signing key ${printable(id)}; see metadctl identity keys`,
             EXIT.notFound,
           );
         if (!(await mayWithdraw(keys, flags, session))) return;

@@ -105,7 +105,7 @@ async function verify(
     if (error instanceof errors.JWTClaimValidationFailed) reason = describeTokenClaim(error, expected);
     if (error instanceof errors.JWTExpired) reason = 'it has expired';
     if (error instanceof errors.JWKSNoMatchingKey)
-      reason = 'its key was withdrawn, has expired, or belongs to another cluster';
+      reason = 'its signing key was withdrawn, has expired, or belongs to another cluster';
     throw new CommandError(`the token is not valid: ${printable(reason)}`);
   }
 }

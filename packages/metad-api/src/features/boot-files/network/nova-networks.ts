@@ -82,7 +82,7 @@ function addRoute(
       `this route is omitted from the OpenStack network data, because the link has no ${family.replace('ip', 'IP')} address`,
     );
   const { prefix, network } = chosen;
-  if (prefix === undefined) findings.gap(key, NEEDS_STATIC);
+  if (prefix === undefined) findings.gap(key, `${NEEDS_STATIC} of the same IP family as the route`);
   else if (isOnLink && via !== undefined && inGatewaySubnet === undefined && !isLinkLocal(via)) {
     // cloud-init treats a network's `gateway` as on-link, but never the gateway of a route.
     if (to.length === 0 && metric === undefined && network.gateway === undefined) {

@@ -35,11 +35,11 @@ type Explanation = [message: string, remedy?: string, command?: string | null];
 
 const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
-  'If the guest is offline, cloud-init has pinned its old MAC address: restore that address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
+  'If the guest is offline, cloud-init has pinned its old MAC address in the network configuration. Restore the old MAC address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
 const SNIPPET_REFUSED =
-  "A new MAC address causes a first boot, in which the requests of the cloud-init drive's snippet are refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
+  "A new MAC address causes a first boot in cloud-init. During that boot, the snippet on the cloud-init drive requests the boot files and is refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
 const RESTORED =
-  "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restored backup that replaces the host's VM, run metadctl host reattach HOST UUID NIC";
+  "the host still uses the refused VM's UUID as its instance id. Give the refused VM a new UUID and a new MAC address. However, if the refused VM is a restored backup that replaces the host's VM, run metadctl host reattach HOST UUID NIC instead";
 
 export function describeCondition(name: string, host: HostRecord, diagnosis: Diagnosis): HostCondition {
   const { code, vm, rival, original, isOwn: own = false } = diagnosis;
@@ -77,9 +77,9 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
     return gatewaysWithoutList
       ? [
           `the host's VM was not found, but may have moved to a gateway that has not listed its VMs: ${gatewaysWithoutList.slice(0, MAX_LISTED_GATEWAYS).join(', ')}`,
-          'start or upgrade that gateway, or remove it if it is no longer in use',
+          'start or upgrade each listed gateway. If a gateway is no longer in use, remove the gateway',
         ]
-      : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
+      : ["no gateway reports this host's VM", 'metadctl host prune --dry-run tells whether the VM is gone'];
   const title = titleOf(vm);
   if (diagnosis.isInSnapshot)
     return [
@@ -96,24 +96,24 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
     case 'transient':
       return [
         `${title} has run as a transient libvirt domain, so it may be stopped or deleted`,
-        'if it is deleted, use metadctl host remove HOST',
+        'if the VM was deleted, use metadctl host remove HOST',
       ];
     case 'noUuid':
       return [
         `${title} may be this host's VM, but has no UUID`,
-        `if it is this host's VM, give it the UUID ${host.enrolled?.uuid} again`,
+        `if the VM belongs to this host, give the VM the UUID ${host.enrolled?.uuid} again`,
       ];
     case 'otherTenant':
       if (diagnosis.added)
         return [
           `the host belongs to ${ownerOf(ofHost)}, but ${title} has the additional NIC ${diagnosis.added} in a network of ${ownerOf(ofVm)}`,
-          "the VM's other NICs are served. If this NIC needs metadata too, move it to a network with the host's tenant",
+          "the VM's other NICs are served. If the additional NIC needs metadata too, move the NIC to a network with the host's tenant",
         ];
       return [
         `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${uuidAndNicsOf(vm)}`,
         diagnosis.isOwn
-          ? "move the VM back to its tenant's network. To hand it over to the new tenant instead, delete the host and its data with metadctl host remove HOST"
-          : 'move the VM back, or give it a UUID and a MAC address of its own',
+          ? "move the VM back to its tenant's network. To hand the VM over to the new tenant instead, delete the host and its data with metadctl host remove HOST"
+          : "if this is the host's own VM, move the VM back to a network of the host's tenant. Otherwise give the VM a new UUID and a new MAC address",
       ];
     case 'otherNic':
     case 'otherUuid':
@@ -128,7 +128,7 @@ function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Di
   const { isOwn, isSafe, added, blocker, nics = [] } = diagnosis;
   const title = titleOf(vm);
   const change = added ? `${title} has the additional NIC ${added}` : `${title} has ${uuidAndNicsOf(vm)}`;
-  const message = isOwn ? change : `${change}; nothing proves that it is the same VM`;
+  const message = isOwn ? change : `${change}; nothing proves that this is the host's own VM`;
   if (vm.nics.length === 0) return [message, 'start the VM, and check the host again'];
   if (blocker !== undefined)
     return [
@@ -148,14 +148,14 @@ function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Di
 
 function adviceIfSameVm({ enrolled, tenant }: HostRecord, { added }: Diagnosis): string {
   const command = enrolled && !added ? 'metadctl host reattach HOST UUID NIC' : 'metadctl host bind HOST NIC';
-  if (tenant === '') return `if it is the same VM, fill in and run ${command}`;
-  return `if it is the same VM of the tenant ${quote(tenant)}, fill in and run ${command}`;
+  if (tenant === '') return `if this is the host's own VM, fill in and run ${command}`;
+  return `if this is the host's own VM and still belongs to the tenant ${quote(tenant)}, fill in and run ${command}`;
 }
 
 function adviceIfOtherVm(host: HostRecord, vm: SeenVm, { code }: Diagnosis): string {
-  if (code === 'otherNic') return 'If it is a different VM, give it a new UUID';
-  if (hasFormerUuid(host, vm)) return 'If it is a different VM, give it a UUID and a MAC address of its own';
-  return "If it is a different VM, give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
+  if (code === 'otherNic') return 'If this is a different VM, give the VM a new UUID';
+  if (hasFormerUuid(host, vm)) return 'If this is a different VM, give the VM a new UUID and a new MAC address';
+  return "If this is a different VM, give the VM another MAC address. Only if the host's own VM is deleted, free the MAC address with metadctl host release HOST NIC";
 }
 
 function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuid }: SeenVm): boolean {

@@ -12,7 +12,7 @@ import { MAX_ITEMS_PER_VM, readNic } from '../gateways.ts';
 
 const MAX_NICS_PER_REPORT = 2000;
 const MAX_WARNINGS = 32;
-const FORBIDDEN_NICS = 'it has NICs in a network that its key does not allow';
+const FORBIDDEN_NICS = 'it has NICs in a network that its gateway key does not allow';
 const UNASSIGNED_NICS = 'it has NICs in a network that the cluster does not assign to their bridge or VLAN';
 export const MAX_REPORT_BYTES = 4 * 1024 * 1024;
 
