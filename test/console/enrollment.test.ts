@@ -95,7 +95,7 @@ describe('enrollment in the console', NEEDS_CHROMIUM, () => {
     await gateway.report(port(), { vms: refused.map((vm) => guideVm(vm.nic, vm)) });
     const reasons = [
       expect.stringMatching(
-        /clone .*not enrolled: its MAC address is enrolled .* metadctl host show vm-\w+$/,
+        /clone .*not enrolled: the VM's MAC address is enrolled .* metadctl host show vm-\w+$/,
       ),
       expect.stringMatching(/surplus .*not enrolled: the network has reached its limit .* --enroll-limit N$/),
     ];

@@ -170,7 +170,7 @@ test(`a salvage fails if a table has lost rows, seed ${SEED}`, () => {
 });
 
 test.for([
-  ['the type of a table', 'tableregistry', 5, 'a table or index name in its schema is corrupt'],
+  ['the type of a table', 'tableregistry', 5, 'a table or index name in its SQLite schema is corrupt'],
   ['a CHECK', '1)),\n      value', 1, 'its SQL definition of data differs from the expected schema'],
   [
     'the name of a column',
@@ -226,7 +226,7 @@ test('a state or a backup without the table of its hosts is refused, and tables 
       return '';
     })[0];
   expect(() => copyOf(change('DROP TABLE registry'))).toThrow(
-    'its schema is missing the table or index registry',
+    'its SQLite schema is missing the table or index registry',
   );
   const later = change('CREATE TABLE later (a)', 'ALTER TABLE kept ADD COLUMN later TEXT');
   expect(lostRows(tablesOf(at('whole/state.db')), copyOf(later))).toEqual([]);

@@ -133,10 +133,12 @@ test.for([true, false])('host show explains a VM with the former UUID; same MAC:
   const restored = site.create({ name: 'restored', uuid, ...(hasMac && { mac }) });
   expect(await site.boot(restored)).toBe('');
   const shown = await ok(`host show ${host}`);
-  expect(shown).toMatch(/"restored" on hv1 does not get this host's metadata.*instance id.*of its own/);
+  expect(shown).toMatch(
+    /"restored" on hv1 does not get this host's metadata.*instance id.*a new UUID and a new MAC address/,
+  );
   site.vms.delete(vm);
   const pruned = await ok('host prune --yes');
-  expect(pruned).toMatch(/gone: 0 of.*other UUID: the VM "restored".*of its own/s);
+  expect(pruned).toMatch(/gone: 0 of.*other UUID: the VM "restored".*a new UUID and a new MAC address/s);
   expect(commandsIn(shown + pruned)).toEqual([]);
   await ok(`host reattach ${host} ${uuid} ${nicOf(restored)}`);
   expect(await site.boot(restored)).toBe(host);

@@ -237,7 +237,7 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
     await run(`rm ${NODES}/a/qemu-server/103.conf`);
     await startProxmoxVm(5, { mac: 3 });
     await expectHeld('vm5');
-    const reason = 'its MAC address is enrolled for another VM';
+    const reason = "the VM's MAC address is enrolled for another VM";
     expect(await ctl('requests --unknown')).toContain(reason);
     await waitUntil(async () => (await run('metad-gateway status || true')).includes(reason), 'the status');
     await waitUntil(async () => (await ctl('gateway show hv1')).includes(reason), "the gateway's report");

@@ -220,7 +220,7 @@ const MEMBER_CASES: readonly [
   [
     'was repaired today',
     (id) => reporting(id, { last_repair: repairAt(3) }),
-    { 'warning repair': '^node # replaced its state 3h.* a bit.* in /kept.db => check the disk' },
+    { 'warning repair': '^node # replaced its state database 3h.* a bit.* in /kept.db => check the disk' },
     false,
   ],
   ['was repaired long ago', (id) => reporting(id, { last_repair: repairAt(25) }), {}, false],
@@ -479,14 +479,14 @@ test.for<[string, Situation, Said]>([
   [
     'a state file was deleted',
     reporting(3, { last_repair: { ...repairAt(1), cause: 'deletedFile' } }),
-    { 'warning repair': /^node 3 saved its state in a new file .* => .*cleanup job/ },
+    { 'warning repair': /^node 3 saved its state database in a new file .* => .*cleanup job/ },
   ],
   [
     'the state file of release 0.7.0 was deleted',
     reporting(3, {
       last_repair: { ...repairAt(1), reason: 'state.db was deleted or replaced while the node ran' },
     }),
-    { 'warning repair': /^node 3 saved its state in a new file .* => .*cleanup job/ },
+    { 'warning repair': /^node 3 saved its state database in a new file .* => .*cleanup job/ },
   ],
   [
     'a repaired node is outvoted again',

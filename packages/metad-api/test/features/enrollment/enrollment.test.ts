@@ -51,7 +51,7 @@ test.for<[string, TestVm, RegExp, object?]>([
   [
     'a reused MAC address',
     vm(9, { nics: [nic(1)] }),
-    /its MAC address is enrolled .* ENROLLED; .*host show ENROLLED$/,
+    /the VM's MAC address is enrolled .* ENROLLED; .*host show ENROLLED$/,
   ],
   [
     'another reused one',
@@ -66,18 +66,18 @@ test.for<[string, TestVm, RegExp, object?]>([
   [
     'a NIC of a host',
     vm(9, { nics: [nic(9), nic(2)] }),
-    /the VM is already registered; .* show db-\S+ Check that it is the same VM before you run metadctl host bind/,
+    /the VM is already registered; .* show db-\S+ Check that this VM is the host's own VM before you run metadctl host bind/,
   ],
   ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM is already registered; .* show ENROLLED/],
   [
     'a NIC with rules',
     vm(9, { nics: [nic(9), nic(3)] }),
-    /03@\S+ already has a mapping or rules; .*host add with --profile$/,
+    /03@\S+ already has a mapping or access rules; .*host add with --profile$/,
   ],
   [
     "an admin's instance id",
     vm(9, { uuid: uuidOf(2) }),
-    /an existing host has the VM's UUID; .* show db-\S+ Check that it is the same VM before you run metadctl host bind/,
+    /an existing host has the VM's UUID; .* show db-\S+ Check that this VM is the host's own VM before you run metadctl host bind/,
   ],
   ["another VM's UUID", vm(9, { uuid: uuidOf(1) }), /an existing host has the VM's UUID; .* show ENROLLED/],
   ['no UUID', vm(9, { uuid: '' }), /reports no UUID for the VM; .*host add with --profile$/],
@@ -118,7 +118,7 @@ test('tags that choose too many profiles are a reason too', async () => {
   });
   await cluster.write('PATCH', '/v1/networks/red', { enrollChoices: tags });
   expect((await cluster.ask(vmOf(1, { tags }))).status).toBe(404);
-  const reason = 'not enrolled: its tags select more than 16 profiles; remove some tags from the VM';
+  const reason = "not enrolled: the VM's tags select more than 16 profiles; remove some tags from the VM";
   expect(await cluster.unknown()).toMatchObject([
     { reason, notEnrolled: { cause: 'tooManyProfiles', limit: 16 } },
   ]);

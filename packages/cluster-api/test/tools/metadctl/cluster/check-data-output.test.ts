@@ -81,7 +81,7 @@ test('a member in quarantine fails the check, unless it is an invited learner', 
 
 test.each<[Comparison['result'], string, object, string | null]>([
   ['disputed', 'abcaa', {}, null],
-  ['disputed', 'ab!aa', {}, 'its state is corrupt'],
+  ['disputed', 'ab!aa', {}, 'its state database is corrupt'],
   ['outvoted', 'aabaa', {}, 'a majority of the voters agrees on different data'],
   ['disputed', 'ab-aa', {}, 'it has not reported a hash of its data'],
   ['disputed', 'ab-aa', { damage: 'its rows differ' }, 'it is waiting for a repair: its rows differ'],
@@ -100,6 +100,6 @@ test('a repair between two comparisons is noticed, and an earlier one is not', (
 
 test('a row says that a node is corrupt, or that a learner has no hash of another one', () => {
   const table = tableOf({ ...checked('outvoted', 'aa!a-'), isFromVoter: false });
-  expect(table).toMatch(/^3 +follower +outvoted +- +SQLite reports its state as corrupt$/m);
+  expect(table).toMatch(/^3 +follower +outvoted +- +SQLite reports its state database as corrupt$/m);
   expect(table).toMatch(/^5 +learner +absent +- +learners report their hashes only to voters/m);
 });

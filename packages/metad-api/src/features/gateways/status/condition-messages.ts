@@ -37,7 +37,7 @@ const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
   'If the guest is offline, cloud-init has pinned its old MAC address in the network configuration. Restore the old MAC address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
 const SNIPPET_REFUSED =
-  "A new MAC address causes a first boot in cloud-init. During that boot, the snippet on the cloud-init drive requests the boot files and is refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
+  'A new MAC address causes a first boot in cloud-init. During that boot, the snippet on the cloud-init drive requests the boot files and is refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid';
 const RESTORED =
   "the host still uses the refused VM's UUID as its instance id. Give the refused VM a new UUID and a new MAC address. However, if the refused VM is a restored backup that replaces the host's VM, run metadctl host reattach HOST UUID NIC instead";
 
@@ -154,7 +154,8 @@ function adviceIfSameVm({ enrolled, tenant }: HostRecord, { added }: Diagnosis):
 
 function adviceIfOtherVm(host: HostRecord, vm: SeenVm, { code }: Diagnosis): string {
   if (code === 'otherNic') return 'If this is a different VM, give the VM a new UUID';
-  if (hasFormerUuid(host, vm)) return 'If this is a different VM, give the VM a new UUID and a new MAC address';
+  if (hasFormerUuid(host, vm))
+    return 'If this is a different VM, give the VM a new UUID and a new MAC address';
   return "If this is a different VM, give the VM another MAC address. Only if the host's own VM is deleted, free the MAC address with metadctl host release HOST NIC";
 }
 

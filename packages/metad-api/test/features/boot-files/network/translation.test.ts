@@ -139,7 +139,10 @@ test.for<[string, string]>([
     lan('dhcp4: true, nameservers: {addresses: [10.0.0.2]}'),
     'lan.nameservers: .* unless the link has a static address',
   ],
-  [lan('dhcp4: true, gateway4: 10.0.0.1'), 'lan.gateway4: .* unless the link has a static address'],
+  [
+    lan('dhcp4: true, gateway4: 10.0.0.1'),
+    'lan.gateway4: .* unless the link has a static address of the same IP family as the route',
+  ],
   [lan(`${STATIC}, routes: [{to: "::/0", via: "fe80::1"}]`), 'routes.0.: .* no IPv6 address'],
   [lan(`${STATIC}, routes: [{to: 10.9.0.0/16, via: 10.7.0.1, on-link: true}]`), 'routes.0.: .* no on-link'],
   [lan(`${STATIC}, routes: [{to: default, via: 10.0.0.1, mtu: 1400}]`), 'routes.0..mtu: '],

@@ -128,7 +128,7 @@ test('simultaneous requests of one VM make one write at each node, and one host'
   expect(await cluster.hosts()).toMatchObject([...new Set(names)].map((name) => ({ name })));
   expect((await Promise.all(rivals)).map((one) => `${one.status} ${reasonIn(one)}`)).toEqual([
     expect.stringMatching(/^404 not enrolled: an existing host has the VM's UUID/),
-    expect.stringMatching(/^404 not enrolled: its MAC address is enrolled for another VM/),
+    expect.stringMatching(/^404 not enrolled: the VM's MAC address is enrolled for another VM/),
   ]);
   expect(proposals).toHaveBeenCalledTimes(3);
 });
