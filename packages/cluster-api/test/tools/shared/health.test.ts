@@ -295,7 +295,9 @@ for (const [kind, id] of [
 ] as const)
   test.for(MEMBER_CASES)(`${kind} %s`, ([, situationOf, texts, costsVote]) => {
     const tolerance =
-      costsVote && id === 3 ? { failures: 'stops if another voter fails => (start|repair) node 3' } : {};
+      costsVote && id === 3
+        ? { failures: 'stops if another voter fails => (start|follow the advice for) node 3' }
+        : {};
     const patterns = Object.entries({ ...texts, ...tolerance }).map(([name, text]) => [
       name,
       new RegExp(text.replaceAll('#', String(id))),
