@@ -117,7 +117,7 @@ test("host show explains a further NIC in another tenant's network", async () =>
   const further = site.create({ ...vm, mac: site.fresh().mac, network: 'blue1' });
   expect(await site.boot(further)).toBe('');
   const shown = await ok(`host show ${host}`);
-  expect(shown).toMatch(/other tenant: .*"red".*additional NIC \S+@blue1.*"blue"\n.*move it/);
+  expect(shown).toMatch(/other tenant: .*"red".*additional NIC \S+@blue1.*"blue"\n.*move the NIC/);
   expect(shown).not.toMatch(/host (bind|remove|reattach)/);
   further.network = 'red2';
   await ok(commandsIn(await ok(`host show ${host}`)).join());
