@@ -11,9 +11,7 @@ export function findForeignNics(name: string, bytes: Buffer, macs: readonly stri
   if (macs.length === 0 || !NETWORK_FILES.includes(name)) return [];
   const named = name === 'network-config' ? translateNetwork(bytes).macs : macsIn(bytes.toString());
   if (named.length === 0 || macs.some((client) => named.includes(client.replace(/@.*/, '')))) return [];
-  return [
-    "the file has none of the host's MAC addresses, so the guest fails or gets no network; correct the MAC addresses in the file or in the host record",
-  ];
+  return ["the file has none of the host's MAC addresses, so the guest fails or gets no network"];
 }
 
 /** Like `findForeignNics`, for all files of a host. Each warning starts with the name of its file. */
