@@ -97,8 +97,13 @@ export class Comparisons {
         peers.broadcast({ type: 'prepare' });
         return this.#prepare();
       },
-      isBusy: () =>
-        this.#round !== null && !this.#round.isDecided && !this.#isComplete(this.#round, 'voters'),
+      isBusy: () => {
+        const round = this.#round;
+        if (round === null) return false;
+        // Only this check carries the operator's decision. If the next one began early, a slow member would miss it.
+        if (round.start.trusted !== null) return !this.#isComplete(round, 'members');
+        return !round.isDecided && !this.#isComplete(round, 'voters');
+      },
       intervalMs: options.intervalMs,
       now: () => runtime.now(),
     });
