@@ -185,11 +185,7 @@ export class CachedReader {
     const { client, path, form } = question;
     if (!this.#entitlements.bootViews?.mayShowIpv4(path) || !isIPv4(ipv4)) return null;
     return this.#feed.read((view, version) => {
-      const entitlement = entitlementAt(this.#entitlements, client, {
-        view,
-        version,
-        changesKnownTo: this.#feed.publishedVersion,
-      });
+      const entitlement = this.#entitlementIn(view, version, client);
       const boot = bootAt(entitlement, path);
       if (boot?.ipv4 !== '') return null;
       this.#misses += 1;
@@ -241,11 +237,12 @@ export class CachedReader {
   }
 
   #entitlementOf(client: string): Entitlement {
-    const [feed, entitlements] = [this.#feed, this.#entitlements];
-    const changesKnownTo = feed.publishedVersion;
-    return feed.read((view, version) =>
-      entitlementAt(entitlements, client, { view, version, changesKnownTo }),
-    );
+    return this.#feed.read((view, version) => this.#entitlementIn(view, version, client));
+  }
+
+  #entitlementIn(view: StateView, version: Version, client: string | null): Entitlement {
+    const changesKnownTo = this.#feed.publishedVersion;
+    return entitlementAt(this.#entitlements, client, { view, version, changesKnownTo });
   }
 
   #ask(question: MetadataQuery, view: StateView, version: Version): ScheduledRead {

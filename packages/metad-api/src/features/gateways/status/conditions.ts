@@ -147,9 +147,9 @@ function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): 
 }
 
 /** Returns the tenant of a NIC's network. One of the host's own networks defaults to the host's tenant. */
-function tenantOfNic(view: StateView, host: HostRecord, nic: string): string {
+function tenantOfNic(view: StateView, host: HostRecord, hostTenant: string, nic: string): string {
   const network = networkNameOf(nic);
-  return readNetwork(view, network)?.tenant ?? (host.networks.includes(network) ? tenantOf(view, host) : '');
+  return readNetwork(view, network)?.tenant ?? (host.networks.includes(network) ? hostTenant : '');
 }
 
 /** The host serves this VM. Finds what has changed nevertheless: the VM's UUID, its set of NICs, or its name. */
@@ -159,10 +159,14 @@ function diagnoseServed(view: StateView, host: HostRecord, vm: SeenVm): Diagnosi
   const unbound = vm.nics
     .filter((nic) => !host.addresses.includes(nic) && readNetwork(view, networkNameOf(nic))?.enroll)
     .filter((nic) => !registry.binding(nic) && !registry.row('unnamed', nic));
-  const added = unbound.find((nic) => tenantOfNic(view, host, nic) === tenant);
+  const added = unbound.find((nic) => tenantOfNic(view, host, tenant, nic) === tenant);
   if (added) return { code: 'otherNic', added, isSafe: vm.key !== undefined };
   if (unbound[0])
-    return { code: 'otherTenant', added: unbound[0], tenants: [tenant, tenantOfNic(view, host, unbound[0])] };
+    return {
+      code: 'otherTenant',
+      added: unbound[0],
+      tenants: [tenant, tenantOfNic(view, host, tenant, unbound[0])],
+    };
   if (enrolled && vm.name !== '' && vm.name !== enrolled.vm) return { code: 'renamed' };
   return { code: isRunning(vm) ? 'running' : 'stopped' };
 }
@@ -173,9 +177,9 @@ function diagnoseUnserved(view: StateView, name: string, host: HostRecord, match
   if (vm.uuid === '') return { code: 'noUuid' };
   const [registry, tenant] = [view.registry(), tenantOf(view, host)];
   const nics = vm.nics.filter(
-    (nic) => host.addresses.includes(nic) || tenantOfNic(view, host, nic) === tenant,
+    (nic) => host.addresses.includes(nic) || tenantOfNic(view, host, tenant, nic) === tenant,
   );
-  const foreign = vm.nics.map((nic) => tenantOfNic(view, host, nic)).find((one) => one !== '');
+  const foreign = vm.nics.map((nic) => tenantOfNic(view, host, tenant, nic)).find((one) => one !== '');
   if (nics.length === 0 && tenant !== '' && foreign)
     return { code: 'otherTenant', tenants: [tenant, foreign] };
   const owners = [
