@@ -116,7 +116,7 @@ func (l *lifecycle) checkNewKey(config object) error {
 func (l *lifecycle) planMove(ctx context.Context, self *owner, prior, config object, resp *resource.ModifyPlanResponse) error {
 	if !plain.IsKnown(config[l.key]) {
 		// The computed attributes stay unknown, because the key may turn out to be the same.
-		addWarnings(&resp.Diagnostics, []string{fmt.Sprintf("the %s of %s is not known until the apply; if it changes, the update replaces the resource", l.key, self.before)})
+		addWarnings(&resp.Diagnostics, []string{fmt.Sprintf("the new %s of %s is not known until the apply; if it changes, the update replaces the resource", l.key, self.before)})
 		return nil
 	}
 	if err := l.checkNewKey(config); err != nil {

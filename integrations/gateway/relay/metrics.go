@@ -65,7 +65,7 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")
 	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())
-	name = begin("node_slow", "gauge", "1 if guests avoid an up-to-date node because it is much slower than the other nodes.")
+	name = begin("node_slow", "gauge", "1 if the gateway avoids this node, although the node is up to date, because it is much slower than the other nodes.")
 	for _, n := range r.nodes() {
 		value := 0
 		if n.state.Load().isSlow {

@@ -13,7 +13,7 @@ export function parseMetaKey(key: string): string {
     throw new InvalidArgumentError('Set the instance-id with metadctl host edit --instance-id.');
   if (/^[a-z_][\w-]{0,62}$/i.test(key)) return key;
   throw new InvalidArgumentError(
-    'A key has up to 63 letters, digits, "_" and "-", and starts with a letter.',
+    'A key has up to 63 letters, digits, "_" and "-", and starts with a letter or "_".',
   );
 }
 

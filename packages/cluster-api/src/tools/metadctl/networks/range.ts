@@ -53,7 +53,7 @@ export function rangeCommand(options: ProgramOptions): Command {
   );
   set.addHelpText(
     'after',
-    '\nUnlike network set, this removes the mapping keys and rules that you omit. To keep them, use metadctl range edit.',
+    '\nUnlike network set, this removes the keys of the /self mapping and the access rules that you omit. To keep them, use metadctl range edit.',
   );
   edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range set.');
   return new Command('range')
