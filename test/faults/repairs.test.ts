@@ -72,6 +72,11 @@ describe('one damaged voter of three', () => {
     expect(ownStream.events).toMatchObject([{ event: 'stopping' }]);
     expect(json(await poll)).toBe(RIGHT);
     await repaired(cluster, 1);
+    // A node that still considered node 1 damaged would not wait for its hash, and could report a false dispute.
+    for (const node of id === 1 ? [2, 3] : []) {
+      expect(verdictsOf(await cluster.client([node]).cluster.compare())[1]).toBe('agrees');
+      expect((await statusOf(cluster, node)).repairing).toEqual([]);
+    }
     streams.push(await resume(1));
     for (const node of [1, 3]) expect(json(await cluster.metadata(node, '/dns', GUEST, held))).toBe(RIGHT);
     for (const stream of streams) {

@@ -61,7 +61,7 @@ export class DataChecks {
       onOutvoted: (reason, round) => this.repair.outvoted(reason, round),
       onCorrupt: (reason, round) => this.repair.corrupt(reason, round),
     });
-    this.repair = new Repair({ ...options, peers, onRepaired: () => void this.comparisons.compare() });
+    this.repair = new Repair({ ...options, peers, onRepaired: () => this.#announceRepair() });
     this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
     this.#renewal = new Renewal(options);
     this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
@@ -77,6 +77,17 @@ export class DataChecks {
       store.rememberMembership();
       this.drift.applied(batch);
     });
+  }
+
+  /**
+   * Requests a consistency check of the repaired state. Only the leader starts the check, but the request goes to all
+   * peers, because it tells them that the repair has ended. A peer that did not know this would not wait for this node's
+   * hash, and could report a dispute although a quorum agrees.
+   */
+  #announceRepair(): void {
+    const after = this.#options.store.state.applied.index;
+    this.#peers.broadcast({ type: 'request', after, isUrgent: true, trusted: null });
+    void this.comparisons.compare();
   }
 
   /** Call it before the node starts. */

@@ -177,6 +177,17 @@ test('a confirmation does not wait for a slow node, a full comparison does, up t
   expect(world.comparedAt).toHaveLength(1);
 });
 
+test('a comparison that trusts a voter is not cut short by the next one', async () => {
+  const world = new World(4, { intervalMs: 0 });
+  Object.assign(world.node(4), { hash: 'wrong', hashMs: 10 * SECOND });
+  await world.start(1, 2, 3, 4);
+  const trusted = world.node(1).comparisons.compare(nodeId(1));
+  await vi.advanceTimersByTimeAsync(2 * SECOND);
+  void world.node(2).comparisons.compare();
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  expect((await trusted)?.verdict.nodes.get(nodeId(4))).toBe('outvoted');
+});
+
 test.for([
   ['without a quorum', 6, [1]],
   ['below feature level 6', 5, [1, 2, 3]],
