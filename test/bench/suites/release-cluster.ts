@@ -12,7 +12,6 @@ import { selected } from '../slow/cases.ts';
 import { runRound } from './failover.ts';
 
 const RELEASE = '0.8.0';
-const TURNS_PER_PASS = 3;
 const WARM_UP_SECONDS = 5;
 
 type Measure = (nodes: Node[], seconds: number) => Promise<number>;
@@ -72,27 +71,29 @@ export async function measureReleaseCluster({
   const obstacle = whyNoReleases();
   if (obstacle !== null) throw new Error(`cannot build ${RELEASE}: ${obstacle}`);
   const released = metadOf(buildRelease(RELEASE));
-  const clusters: Node[][] = [];
-  for (const product of [metad, released, released])
-    clusters.push(await product(join(dir, `${clusters.length}`)));
-  for (const nodes of clusters) await writesPerSecond(64, 100)(nodes, WARM_UP_SECONDS * scale);
-  const rows: string[][] = [];
-  for (const [name, measure] of cases) {
-    const runs = clusters.map((nodes) => ({ nodes, values: [] as number[] }));
-    for (let turn = 0; turn < TURNS_PER_PASS * passes * scale; turn += 1) {
-      const first = turn % runs.length;
-      for (const { nodes, values } of [...runs.slice(first), ...runs.slice(0, first)])
-        values.push(await measure(nodes, seconds));
+  const builds = [metad, released, released].map((start) => ({
+    start,
+    results: cases.map((): number[] => []),
+  }));
+  // Two clusters of the same build can differ by 10 % for as long as they run, and the cluster that starts first tends
+  // to be the slowest. Each round therefore starts new clusters in a different order.
+  for (let round = 0; round < builds.length * scale; round += 1) {
+    const clusters: { nodes: Node[]; results: number[][] }[] = [];
+    for (const { start, results } of rotate(builds, round))
+      clusters.push({ nodes: await start(join(dir, `${round}-${clusters.length}`)), results });
+    for (const { nodes } of clusters) await writesPerSecond(64, 100)(nodes, WARM_UP_SECONDS * scale);
+    for (const [row, [, measure]] of cases.entries()) {
+      for (let pass = 0; pass < passes; pass += 1)
+        for (const { nodes, results } of rotate(clusters, pass))
+          results[row]?.push(await measure(nodes, seconds));
     }
-    const [own, earlier, again] = runs.map(({ values }) => median(values));
-    rows.push([
-      name,
-      ...runs.map(({ values }) => summarize(values)),
-      digits(own / earlier, 2),
-      digits(again / earlier, 2),
-    ]);
+    await killNodes(clusters.flatMap(({ nodes }) => nodes));
   }
-  await killNodes(clusters.flat());
+  const rows = cases.map(([name], row) => {
+    const values = builds.map(({ results }) => results[row] ?? []);
+    const [own, earlier, again] = values.map(median);
+    return [name, ...values.map(summarize), digits(own / earlier, 2), digits(again / earlier, 2)];
+  });
   printTable(
     [
       'median (range)',
@@ -104,6 +105,11 @@ export async function measureReleaseCluster({
     ],
     rows,
   );
+}
+
+function rotate<T>(items: readonly T[], steps: number): T[] {
+  const first = steps % items.length;
+  return [...items.slice(first), ...items.slice(0, first)];
 }
 
 function summarize(values: readonly number[]): string {
