@@ -20,7 +20,7 @@ describe('host show and host list', () => {
     ['an instance id in capitals', {}, VM_UUID.toUpperCase(), 'safe', ''],
     ["RDO's product", { smbios: { product: 'OpenStack Compute', noCloud: false } }, VM_UUID, 'safe', ''],
     ['the asset tag', { smbios: { product: '', assetTag: NOVA } }, VM_UUID, 'safe', ''],
-    ['another instance id', {}, 'i-1', 'at-risk', `keys; give the host the instance id ${VM_UUID}; `],
+    ['another instance id', {}, 'i-1', 'at-risk', `; then give the host the instance id ${VM_UUID}`],
     ['no UUID', { uuid: '' }, VM_UUID, 'at-risk', 'give the VM a UUID'],
     [
       'no product',
@@ -92,7 +92,7 @@ describe('host show and host list', () => {
     await gateway.report([guideVm(NIC), guideVm(second)]);
     expect(await site.must('host show web')).toMatch(/reboot: +safe/);
     await gateway.report([guideVm(NIC), guideVm(second, { uuid: VM_UUID.replace('7', '8') })]);
-    expect(await site.must('host show web')).toContain('keys; give each VM a host of its own;');
+    expect(await site.must('host show web')).toContain('; then give each VM a host of its own;');
   });
 
   test('a host without boot files is at risk only if its VM asks for them', async () => {

@@ -79,7 +79,7 @@ func (r *Relay) newInventory(id string) inventory {
 	}
 	slices.Sort(uuids)
 	if uuids = slices.Compact(uuids); max(len(uuids), len(vms)) > maxInventory {
-		err = fmt.Errorf("the hypervisor has more than %d VMs", maxInventory)
+		err = fmt.Errorf("the hypervisor has more than %d VMs or VM UUIDs", maxInventory)
 	}
 	body := object{"id": id, "run": r.runID, "uuids": firstN(uuids, maxInventory), "vms": mapSlice(vms, ListedVM.row), "problem": ""}
 	if err != nil {

@@ -19,7 +19,11 @@ export async function assignGateways(
   for (const [reason, group] of Map.groupBy(skipped, (one) => one.reason))
     session.warn(`skipped ${listNames(group)}: ${printable(reason)}`);
   if (gateways.length === 0)
-    throw conflict('the change was not stored for any gateway; see metadctl gateway assign --help');
+    throw conflict(
+      skipped.length > 0
+        ? 'nothing was changed, because all selected gateways were skipped; correct the causes in the warnings above, and run the command again'
+        : 'nothing was changed, because the cluster has no gateways; create one with metadctl gateway add',
+    );
   if (change.dryRun)
     return session.show(result, {
       table: () => 'this was a dry run; nothing was changed',

@@ -94,7 +94,7 @@ function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: bo
       (isShared
         ? ['VMs with different UUIDs share this host', 'give each VM a host of its own']
         : [
-            "the instance id is not the VM's UUID",
+            "the host's instance id differs from the VM's UUID",
             uuid ? `give the host the instance id ${uuid}` : 'use that UUID as the instance id',
           ]),
   ];
@@ -104,7 +104,7 @@ function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: bo
     return unknown('the user-data is not for cloud-init');
   const steps = found.map(([, step]) => step).join(', and ');
   const remedy = needsId
-    ? `${steps}; a new instance id makes cloud-init treat the guest as a new machine, so first follow ${PROTECTION}`
+    ? `first prepare the guest as described in ${PROTECTION}, because a new instance id makes cloud-init treat it as a new machine; then ${steps}`
     : `${steps}; see ${PROTECTION}`;
   return { reboot: 'at-risk', cause: found[0][0], remedy };
 }
