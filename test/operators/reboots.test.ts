@@ -58,7 +58,9 @@ describe('host show and host list', () => {
     );
     await gateway.report([guideVm(NIC)]);
     const listed = await site.must('host list --reboot at-risk');
-    expect(listed).toMatch(new RegExp(`^web +${NIC} +vm on hv +${VM_UUID} +at risk: the instance id`, 'm'));
+    expect(listed).toMatch(
+      new RegExp(`^web +${NIC} +vm on hv +${VM_UUID} +at risk: the host's instance id`, 'm'),
+    );
     expect(warningsIn(listed)).toEqual([
       'it is unknown whether 2 more hosts can reboot without the cluster; list them with --reboot unknown',
     ]);
@@ -92,7 +94,7 @@ describe('host show and host list', () => {
     await gateway.report([guideVm(NIC), guideVm(second)]);
     expect(await site.must('host show web')).toMatch(/reboot: +safe/);
     await gateway.report([guideVm(NIC), guideVm(second, { uuid: VM_UUID.replace('7', '8') })]);
-    expect(await site.must('host show web')).toContain('; then give each VM a host of its own;');
+    expect(await site.must('host show web')).toContain('; then give each VM a host of its own\n');
   });
 
   test('a host without boot files is at risk only if its VM asks for them', async () => {
