@@ -16,6 +16,13 @@ openapi-python-client generate --path openapi.json --config python.yaml --meta n
 python tour.py
 
 go mod init tour
-go run github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.9.0 -generate types,client -package main -o client.go openapi.json
+cat > go.yaml <<'END'
+package: main
+output: client.go
+generate: {models: true, client: true}
+output-options:
+  content-types: {YAML: ['^application/yaml$']}
+END
+go run github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.9.0 -config go.yaml openapi.json
 go mod tidy
 go run .
