@@ -31,9 +31,11 @@ interface Margin {
 export interface Verdict {
   readonly isSlow: boolean;
   readonly contradictingChecks: number;
+  /** The number of checks in a row, up to the latest, in which the node seemed slow. */
+  readonly slowChecks: number;
 }
 
-export const NOT_SLOW: Verdict = { isSlow: false, contradictingChecks: 0 };
+export const NOT_SLOW: Verdict = { isSlow: false, contradictingChecks: 0, slowChecks: 0 };
 
 /** The delay in which a slow node differs most from a faster voter. */
 export interface Slowness {
@@ -62,6 +64,8 @@ export interface LeaderSituation {
   /** The setting `avoid_slow_leader`. */
   readonly avoidsSlowLeader: boolean;
   readonly own: SpeedReport;
+  /** See `Verdict.slowChecks`. */
+  readonly slowChecks: number;
   /** The other voters that keep up with the log. */
   readonly voters: readonly VoterReport[];
 }
@@ -80,9 +84,10 @@ export function totalMs({ disk, network, process }: Delays): number {
 export function nextVerdict(last: Verdict, own: Contender, voters: readonly Contender[]): Verdict {
   const seemsSlow = voters.some((voter) => isSlower(own, voter, last.isSlow ? STILL_SLOW : SLOW));
   const contradictingChecks = last.contradictingChecks + 1;
+  const slowChecks = seemsSlow ? last.slowChecks + 1 : 0;
   if (seemsSlow === last.isSlow || contradictingChecks >= CONFIRMING_CHECKS)
-    return { isSlow: seemsSlow, contradictingChecks: 0 };
-  return { isSlow: last.isSlow, contradictingChecks };
+    return { isSlow: seemsSlow, contradictingChecks: 0, slowChecks };
+  return { isSlow: last.isSlow, contradictingChecks, slowChecks };
 }
 
 export function explain(own: Delays, fastest: Delays): Slowness {
@@ -126,13 +131,16 @@ export function outrankedVoters(voters: readonly VoterReport[]): NodeId[] {
 
 /** Decides all automatic transfers. Returns null if the leader should keep the leadership for now. */
 export function decideTransfer(situation: LeaderSituation): TransferDecision | null {
-  const { now, leadingSince, lastAttempt, avoidsSlowLeader, own, voters } = situation;
+  const { now, leadingSince, lastAttempt, avoidsSlowLeader, own, slowChecks, voters } = situation;
   if (now - leadingSince < MIN_LEADING_MS || isRateLimited(lastAttempt, now)) return null;
   const candidates = voters
     .filter(isHealthy)
     .sort((a, b) => effectivePriority(b) - effectivePriority(a) || fastestFirst(a, b));
   const faster = candidates.find((voter) => isSlower(own, voter, SLOW));
-  if (avoidsSlowLeader && own.isSlow && faster !== undefined) {
+  // The verdict outlasts a fault by several checks. One more slow check in that time proves nothing, because the other
+  // voters may have slowed down too, and their reports are older than the leader's own measurement.
+  const isStillSlow = own.isSlow && slowChecks >= CONFIRMING_CHECKS;
+  if (avoidsSlowLeader && isStillSlow && faster !== undefined) {
     const isRepeated = lastAttempt !== null && now - lastAttempt.at < 2 * MAX_PAUSE_MS;
     const pauseMs = isRepeated ? Math.min(2 * lastAttempt.pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS;
     return { to: faster, reason: 'slowness', attempt: { at: now, pauseMs } };

@@ -227,6 +227,7 @@ export class SlownessWatch implements SpeedHandlers {
       lastAttempt: this.#lastAttempt,
       avoidsSlowLeader,
       own,
+      slowChecks: this.#verdict.slowChecks,
       voters: reports.filter(keepsUp),
     });
     if (decision === null) return;

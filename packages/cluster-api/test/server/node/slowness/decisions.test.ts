@@ -36,6 +36,7 @@ const SLOW_LEADER: LeaderSituation = {
   lastAttempt: null,
   avoidsSlowLeader: true,
   own: voter(1, 200, { isSlow: true }),
+  slowChecks: 7,
   voters: [voter(2, 9), voter(3, 2)],
 };
 
@@ -81,6 +82,19 @@ test.for<[string, Partial<LeaderSituation>, number | undefined]>([
   ['stays right after its election', { leadingSince: 56_000 }, undefined],
 ])('a slow leader %s', ([, changes, to]) => {
   expect(decideTransfer({ ...SLOW_LEADER, ...changes })?.to.node).toBe(to);
+});
+
+test.for([
+  [1, undefined],
+  [6, undefined],
+  [7, 3],
+] as const)('a recovering leader that seems slow for %i more checks transfers to %s', ([checks, to]) => {
+  const { isSlow, slowChecks } = [...times(7, 200), ...times(5, 2), ...times(checks, 200)].reduce(
+    (verdict, ms) => nextVerdict(verdict, voter(1, ms), SLOW_LEADER.voters),
+    NOT_SLOW,
+  );
+  expect(isSlow).toBe(true);
+  expect(decideTransfer({ ...SLOW_LEADER, slowChecks })?.to.node).toBe(to);
 });
 
 test('slow voters delay their campaigns only if a healthy voter can succeed the leader', () => {
