@@ -1,6 +1,7 @@
 import type { Clients } from './clients.ts';
 
-const NO_ROOM_FOR_SNAPSHOT = /reserve: free up disk space","msg":"could not take a snapshot"/;
+const NO_ROOM_FOR_SNAPSHOT =
+  /(reserve: free up disk space|make room on it)","msg":"could not take a snapshot"/;
 
 /** The totals of all rounds. */
 export class Totals {
