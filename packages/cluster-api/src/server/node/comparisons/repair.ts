@@ -199,21 +199,24 @@ export class Repair {
 
   #quarantineIf(damage: string, objection: string | null): boolean {
     if (objection === null) return false;
-    const { onHopeless } = this.#options;
-    // The peers must learn that guests may have wrong values (see `Renewal`).
-    this.request(NO_ENTRY);
-    onHopeless(`${damage}, and it does not repair itself: ${objection}`);
+    this.#quarantine(`${damage}, and it does not repair itself: ${objection}`);
     return true;
   }
 
+  #quarantine(reason: string): void {
+    // The peers must learn that guests may have wrong values (see `Renewal`).
+    this.request(NO_ENTRY);
+    this.#options.onHopeless(reason);
+  }
+
   #setAside(reason: string, options: { readonly lasting: boolean }, objection: string | null): void {
-    const { store, disk = { spendOn: (action) => action() }, onSetAside, onHopeless } = this.#options;
+    const { store, disk = { spendOn: (action) => action() }, onSetAside } = this.#options;
     try {
       disk.spendOn(() => store.setStateAside(reason, options));
       onSetAside();
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      onHopeless(`${reason}, and it can't repair itself: ${error.message}`);
+      this.#quarantine(`${reason}, and it can't repair itself: ${error.message}`);
     }
     this.#begin(reason, objection);
   }

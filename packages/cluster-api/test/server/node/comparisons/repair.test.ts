@@ -9,6 +9,7 @@ const NOW = 100 * 3_600_000;
 
 function outvote({
   isAutomatic = true,
+  isDiskFull = false,
   repairedMinutesAgo = 600,
   releases = ['0.6.0'],
   trusted = null as number | null,
@@ -18,8 +19,10 @@ function outvote({
     damage: null,
     lastRepair: { time: NOW - repairedMinutesAgo * 60_000 },
     log: { size: () => ({ bytes: 0 }) },
-    setStateAside: (_: string, { lasting }: { lasting: boolean }) =>
-      steps.push(`set aside, lasting: ${lasting}`),
+    setStateAside: (_: string, { lasting }: { lasting: boolean }) => {
+      if (isDiskFull) throw new StoreError('full', 'the disk is full');
+      steps.push(`set aside, lasting: ${lasting}`);
+    },
   };
   new Repair({
     runtime: { every: () => ({}) },
@@ -39,6 +42,14 @@ const REPAIRS = ['set aside, lasting: true', 'suspend'];
 
 test('an outvoted node sets its state aside for good', () => {
   expect(outvote({ repairedMinutesAgo: 61 })).toEqual(REPAIRS);
+});
+
+test('an outvoted node with a full disk tells its peers before it goes into quarantine', () => {
+  expect(outvote({ isDiskFull: true })).toEqual([
+    'tell the peers',
+    "it differs, and it can't repair itself: the disk is full",
+    'suspend',
+  ]);
 });
 
 test.for([
