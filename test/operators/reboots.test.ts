@@ -20,7 +20,7 @@ describe('host show and host list', () => {
     ['an instance id in capitals', {}, VM_UUID.toUpperCase(), 'safe', ''],
     ["RDO's product", { smbios: { product: 'OpenStack Compute', noCloud: false } }, VM_UUID, 'safe', ''],
     ['the asset tag', { smbios: { product: '', assetTag: NOVA } }, VM_UUID, 'safe', ''],
-    ['another instance id', {}, 'i-1', 'at-risk', `; then give the host the instance id ${VM_UUID}`],
+    ['another instance id', {}, 'i-1', 'at-risk', `; then give the host the instance id ${VM_UUID}\n`],
     ['no UUID', { uuid: '' }, VM_UUID, 'at-risk', 'give the VM a UUID'],
     [
       'no product',
@@ -44,7 +44,7 @@ describe('host show and host list', () => {
     await gateway.report([guideVm(NIC, vm)]);
     const shown = await site.must('host show web');
     expect(shown).toMatch(new RegExp(`^ +reboot: +${state.replace('-', ' ')}: `, 'm'));
-    expect(shown.match(/^warning: .*/gm) ?? []).toEqual(remedy ? [expect.stringContaining(remedy)] : []);
+    expect(shown.match(/^warning: .*\n/gm) ?? []).toEqual(remedy ? [expect.stringContaining(remedy)] : []);
     for (const filter of ['safe', 'at-risk', 'unknown'])
       expect((await site.must(`host list --reboot ${filter}`)).includes(NIC), filter).toBe(filter === state);
   });

@@ -53,6 +53,12 @@ beforeAll(async () => {
 
 afterAll(() => hv1.hangUp());
 
+test('gateway assign --all fails in a cluster without gateways', async () => {
+  expect(await ctl('gateway assign --all --network red=br1:20')).toEqual(
+    ended(4, /the cluster has no gateways; create one with metadctl gateway add/),
+  );
+});
+
 test('gateway add opts in, and assign waits for the gateways that have', async () => {
   const file = join(files, 'hv1');
   expect(await ctl(`gateway add hv1 --managed_bridges br1,tn-* --out ${file}`)).toEqual(
@@ -67,6 +73,9 @@ test('gateway add opts in, and assign waits for the gateways that have', async (
   await confirm();
   expect(await waiting).toEqual(ended(0, /skipped plain: .*created the network red.*applied by 1 gateway/s));
   expect(await ctl('gateway assign hv1 plain --network red=br1:20')).toEqual(ended(4, /plain did not get/));
+  expect(await ctl('gateway assign plain --network red=br1:20')).toEqual(
+    ended(4, /skipped plain: .*all selected gateways were skipped/s),
+  );
   expect((await ctl('host add a 52:54:00:00:00:13@red')).output).not.toContain('no gateway serves');
 });
 
