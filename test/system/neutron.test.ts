@@ -145,11 +145,16 @@ describe.each(HANDLERS.map((handler, i) => ({ ...handler, i })))(
       const { version } = await cluster.client().data.merge('/nodes/red', { motd: 'two\nlines 🔑' });
       const first = await ask('red', '/self/node/motd?envelope=true');
       expect(first.headers.has('x-metad-version')).toBe(release === 29);
-      expect(await first.json()).toEqual({ version, stale: false, value: 'two\nlines 🔑' });
+      expect(await first.json()).toEqual({ version, stale: false, access: 'own', value: 'two\nlines 🔑' });
       const held = ask('red', `/self/node/motd?envelope=true&wait=true&prev_version=${version}`);
       await cluster.manage(1, 'DELETE', '/v1/data/nodes/red/motd');
       expect((await held).status).toBe(404);
-      expect(await (await held).json()).toEqual({ version: version + 1, stale: false, value: null });
+      expect(await (await held).json()).toEqual({
+        version: version + 1,
+        stale: false,
+        access: 'own',
+        value: null,
+      });
     });
 
     test('lets metad-agent keep a file, and say so', async () => {
