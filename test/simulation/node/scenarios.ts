@@ -1,4 +1,4 @@
-import { MAX_FEATURE_LEVEL, StoreError } from '@metad/kv-store';
+import { decodeCommand, MAX_FEATURE_LEVEL, StoreError } from '@metad/kv-store';
 import { DEFAULT_RAFT_LIMITS } from '@metad/raft-core';
 import type { Call } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import { Violation } from '../../../packages/raft-core/simulation/invariant.ts';
@@ -23,6 +23,7 @@ export const SCENARIOS = {
   'a new voter can decide about a drifted learner': promoteAfterDispute,
   'a damaged node gets a snapshot right after a partition': findDamageDuringPartition,
   'a removed node finds damage': findDamageAfterRemoval,
+  'all nodes restart before the version is renewed': restartBeforeRenewal,
 } as const;
 export type Scenario = keyof typeof SCENARIOS;
 
@@ -151,6 +152,22 @@ async function findDamageAfterRemoval(script: Script, { leader, follower, other 
   await script.until('the removed node stops serving', () => node.state.isRemoved && !node.state.caughtUp);
   await script.world.run(REPORT_TICKS);
   script.readCorruptPage(follower);
+}
+
+/** The restart erases every node's memory of the renewal, so the damaged node must still be there to report again. */
+async function restartBeforeRenewal(script: Script, { leader, follower }: Roles): Promise<void> {
+  const { node } = script.processOf(leader).parts;
+  const propose = node.propose.bind(node);
+  let isDelayed = false;
+  node.propose = (command, ...rest) => {
+    if (decodeCommand(command).type !== 'renewVersion') return propose(command, ...rest);
+    isDelayed = true;
+    return new Promise(() => undefined);
+  };
+  script.readCorruptPage(follower);
+  await script.until('the leader tries to renew the version', () => isDelayed);
+  await script.world.run(REPORT_TICKS);
+  for (const machine of script.cluster.machines) machine.crash({ isPowerFailure: false });
 }
 
 function needsSnapshot(follower: Machine, leader: Machine): boolean {

@@ -62,8 +62,9 @@ export class DataChecks {
       onCorrupt: (reason, round) => this.repair.corrupt(reason, round),
     });
     this.repair = new Repair({ ...options, peers, onRepaired: () => this.#announceRepair() });
-    this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
-    this.#renewal = new Renewal(options);
+    const renewal = new Renewal(options);
+    this.#renewal = renewal;
+    this.#source = new RepairSource({ ...options, comparisons: this.comparisons, renewal, peers, now });
     this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
     const compare = async () =>
       ((await this.comparisons.confirm())?.verdict.result ?? 'incomplete') !== 'incomplete';

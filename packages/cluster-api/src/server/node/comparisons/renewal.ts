@@ -36,6 +36,7 @@ export class Renewal {
    */
   #pause: { readonly timer: Timer; isWanted: boolean } | null = null;
   #openTasks = 0;
+  #running: Promise<void> = Promise.resolve();
 
   constructor(options: RenewalOptions) {
     this.#options = options;
@@ -47,6 +48,11 @@ export class Renewal {
     if (node.status().membership.membership.nodes.get(peer)?.invitation === undefined) this.#addTask();
     else if (this.#pause === null) this.#addTaskAndPause();
     else this.#pause.isWanted = true;
+  }
+
+  /** Resolves when no renewal is in progress. It does not wait for a renewal that is postponed for an invited learner. */
+  idle(): Promise<void> {
+    return this.#running;
   }
 
   stop(): void {
@@ -64,7 +70,7 @@ export class Renewal {
 
   #addTask(): void {
     this.#openTasks += 1;
-    if (this.#openTasks === 1) void this.#run();
+    if (this.#openTasks === 1) this.#running = this.#run();
   }
 
   async #run(): Promise<void> {

@@ -5,6 +5,7 @@ import type { Node } from '../consensus/node.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { type Comparisons, DISPUTE_ADVICE } from './comparisons.ts';
 import type { ComparisonPeers } from './peers.ts';
+import type { Renewal } from './renewal.ts';
 import type { Round } from './round.ts';
 
 /**
@@ -25,6 +26,7 @@ export interface RepairSourceOptions {
   readonly node: Pick<Node, 'id' | 'state'>;
   readonly store: { readonly state: Pick<StateMachine, 'applied' | 'membership'> };
   readonly comparisons: Pick<Comparisons, 'confirm' | 'decided' | 'last'>;
+  readonly renewal: Pick<Renewal, 'idle'>;
   readonly peers: Pick<ComparisonPeers, 'send'>;
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
   readonly now: () => number;
@@ -33,7 +35,7 @@ export interface RepairSourceOptions {
 type Request = Extract<ComparisonFrame, { type: 'repair' }>;
 
 interface Attempt {
-  /** When the attempt ended. Infinite while the attempt waits for its consistency check. */
+  /** When the attempt ended. Infinite while the attempt waits for the renewal or its consistency check. */
   readonly at: number;
   readonly pauseMs: number;
   readonly round: Round | null;
@@ -62,7 +64,7 @@ export class RepairSource {
     if (last !== undefined && now() < last.at + (hasNews ? 0 : last.pauseMs)) return;
     const pauseMs = last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS);
     this.#attempts.set(from, { at: Number.POSITIVE_INFINITY, pauseMs, round: known });
-    void this.#attempt(request, from, known).then((round) =>
+    void this.#attempt(request, from).then((round) =>
       this.#attempts.set(from, { at: now(), pauseMs, round }),
     );
   }
@@ -77,8 +79,11 @@ export class RepairSource {
     return ageMs < CONFIRMED_MS && !isDisputedSince ? round : null;
   }
 
-  async #attempt(request: Request, to: NodeId, known: Round | null): Promise<Round | null> {
-    const round = known ?? (await this.#options.comparisons.confirm());
+  async #attempt(request: Request, to: NodeId): Promise<Round | null> {
+    // A repaired node stops reporting its damage. If this leader then restarted before it had committed the renewal, no
+    // node would propose the renewal again.
+    await this.#options.renewal.idle();
+    const round = this.#recentlyConfirmed() ?? (await this.#options.comparisons.confirm());
     this.#answer(request, to, round);
     return round;
   }
