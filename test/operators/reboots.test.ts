@@ -44,7 +44,7 @@ describe('host show and host list', () => {
     await gateway.report([guideVm(NIC, vm)]);
     const shown = await site.must('host show web');
     expect(shown).toMatch(new RegExp(`^ +reboot: +${state.replace('-', ' ')}: `, 'm'));
-    expect(shown.match(/^warning: .*\n/gm) ?? []).toEqual(remedy ? [expect.stringContaining(remedy)] : []);
+    expect(shown.match(/^warning: .*\n?/gm) ?? []).toEqual(remedy ? [expect.stringContaining(remedy)] : []);
     for (const filter of ['safe', 'at-risk', 'unknown'])
       expect((await site.must(`host list --reboot ${filter}`)).includes(NIC), filter).toBe(filter === state);
   });
