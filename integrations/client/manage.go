@@ -28,7 +28,7 @@ const (
 var (
 	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
 	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
-	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty)=`)
+	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty|hidden)=`)
 )
 
 // hasQuery reports whether a path seems to have a query. Its "?" would be sent as a part of a name, so a read would find nothing,

@@ -99,6 +99,9 @@ func TestAQueryIsSentOrRefused(t *testing.T) {
 	if _, err := manage.Write(t.Context(), Write{Method: http.MethodDelete, Path: "/v1/data/a?subs=c"}); err == nil {
 		t.Error("a tree's parameter was sent as a name")
 	}
+	if _, err := manage.Read(t.Context(), "/v1/data/a?hidden=true"); err == nil {
+		t.Error("the parameter hidden was sent as a name")
+	}
 	for _, write := range []Write{
 		{Method: http.MethodDelete, Path: "/v1/hosts/a", Query: url.Values{"data": {"true"}}},
 		{Method: http.MethodDelete, Path: "/v1/data/a?subs=c", Query: url.Values{}},
