@@ -91,7 +91,7 @@ describe('one damaged voter of three', () => {
     const { changes } = await cluster.client([1]).history('/', { limit: 1 });
     expect(changes).toMatchObject([{ version, author: 'a repair', changed: [], undo: false }]);
     expect(await metadctlOk('history', ...cluster.endpoints(1))).toMatch(
-      /^Version \d+ .* a repair .*\n {2}no value changed, but all watching guests were made to read their data again\n/,
+      /^Version \d+ .* a repair .*\(the time shown is that of the preceding write\)\n {2}no value changed, but all watching guests were made to read their data again\n/,
     );
     expect(await metadctlOk('history', '/dns', ...cluster.endpoints(1))).not.toContain('a repair');
   });

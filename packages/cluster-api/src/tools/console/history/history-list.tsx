@@ -1,6 +1,7 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useMemo, useState } from 'preact/hooks';
+import { hasInheritedTime } from '../../shared/history-time.ts';
 import { showStartOfList } from '../parts/controls.tsx';
 import { Badge } from '../parts/layout.tsx';
 import { Empty, Forbidden, Loaded } from '../parts/notice.tsx';
@@ -145,6 +146,7 @@ export function Entry({
         </a>
         <span class="muted">
           <Time iso={time} />
+          {hasInheritedTime(entry) && ' or later'}
         </span>
       </div>
       {!undo && <Badge>can't be undone</Badge>}

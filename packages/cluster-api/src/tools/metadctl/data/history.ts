@@ -2,6 +2,7 @@ import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } fro
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { describeChangedBranches, differencesIn } from '../../shared/differences.ts';
 import { type RemedyTexts, refusalText } from '../../shared/error-texts.ts';
+import { hasInheritedTime } from '../../shared/history-time.ts';
 import { undoDifferences } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
@@ -53,9 +54,11 @@ function formatPage({ changes, next }: HistoryPage, path: string): string {
   return [...changes.map((entry) => `${headOf(entry)}\n${bodyOf(entry)}\n`), ...more].join('\n').trimEnd();
 }
 
-function headOf({ version, time, author, undo }: HistoryEntry): string {
+function headOf(entry: HistoryEntry): string {
+  const { version, time, author, undo } = entry;
+  const timeNote = hasInheritedTime(entry) ? '  (the time shown is that of the preceding write)' : '';
   const seconds = `${time.slice(0, 10)} ${time.slice(11, 19)} UTC`;
-  return `Version ${version}  ${seconds}  ${printable(author)}${undo ? '' : "  (can't be undone)"}`;
+  return `Version ${version}  ${seconds}  ${printable(author)}${undo ? '' : "  (can't be undone)"}${timeNote}`;
 }
 
 function bodyOf(entry: HistoryEntry): string {
