@@ -162,7 +162,8 @@ describe('a voter and a learner', () => {
     await ok('restore', backup, ...flags);
     await cluster.start(1);
 
-    const remedy = /--standby and a new, empty data directory.*metadctl member add 2 /;
+    const remedy =
+      /--standby \(instead of initial_cluster\) and a new, empty data directory.*metadctl member add 2 /;
     await expectFailures(cluster, 1).toEqual({ strays: expect.stringMatching(remedy) });
     await expectFailures(cluster, 2).toMatchObject({ leader: expect.stringMatching(remedy) });
     await logs(cluster, 2, remedy);

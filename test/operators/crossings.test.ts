@@ -271,7 +271,7 @@ describe('an undo of a deletion', () => {
     const { site, undo } = await afterDeletion(3);
     const output = await site.must('host remove db', 'host add db --network blue', undo);
     expect(output).toMatch(
-      /warning: this lets the host "db" \(network blue\) read values .* restored from before the host's last change/,
+      /warning: this lets the host "db" \(network blue\) read values .* that the undo restores\. The host has changed since/,
     );
   });
 });

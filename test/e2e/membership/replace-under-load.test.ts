@@ -50,7 +50,7 @@ async function loseDisk(id: number): Promise<void> {
  */
 async function expectRefusal(id: number, through: number): Promise<void> {
   const advice = new RegExp(
-    `node ${id} .*different data directory.*metadctl member remove ${id}; once that is done, start it with --standby and a ` +
+    `node ${id} .*different data directory.*metadctl member remove ${id}; once that is done, start it with --standby \\(instead of initial_cluster\\) and a ` +
       `new, empty data directory .*, and add it with metadctl member add ${id} `,
   );
   await waitUntil(() => advice.test(cluster.process(through).log), `what to do about node ${id}`);

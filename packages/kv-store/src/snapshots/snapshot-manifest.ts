@@ -151,7 +151,10 @@ function readManifest(
 ): { readonly manifest: Omit<SnapshotManifest, 'confirmedBy'>; readonly confirmedBy: string } {
   const table = db.prepare<[string]>("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?");
   if (table.get(MANIFEST_TABLE) === undefined)
-    throw damaged(file, 'it has no manifest, so it is not a snapshot');
+    throw new StoreError(
+      'damaged',
+      `${file} has no manifest, so it is not a valid snapshot or backup. If it is a node's state file, convert it with metadctl backup --from_state; otherwise, ${SNAPSHOT_FILE.advice}`,
+    );
   const row = db.prepare<[], ManifestRow>(`SELECT * FROM ${MANIFEST_TABLE}`).get();
   const position = db.prepare<[], PositionRow>(READ_ANY_POSITION).raw().get();
   if (row === undefined || position === undefined) throw damaged(file, 'its manifest is empty');

@@ -189,7 +189,7 @@ export function findRepairFaults({ members }: ClusterView): Fault[] {
       };
     const kept = file === null ? '' : `. It keeps the replaced state in ${printable(file)}`;
     return {
-      fault: `node ${id} replaced its state database ${age} ago: ${printable(reason)}${kept}`,
+      fault: `node ${id} replaced its state database ${age} ago. The problem before that repair was: ${printable(reason)}${kept}`,
       remedy: `check the disk and the memory of node ${id}`,
     };
   });

@@ -41,7 +41,8 @@ const EXPIRING: LearnerCheck = {
     (status?.expiries ?? []).some(
       ({ kind, name }) => kind !== 'authority' || !asked.expiries?.some((own) => own.name === name),
     ),
-  remedy: 'renew their certificates: for tls_cert, run metadctl cluster renew. No restart is needed',
+  remedy:
+    'renew their certificates: for learners that metadctl cluster add-learner has set up, run metadctl cluster renew. No restart is needed',
 };
 
 /** A learner is reported only under the first problem that it has. */

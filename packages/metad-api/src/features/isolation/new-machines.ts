@@ -12,7 +12,7 @@ import { describeNetworks, describeOwner, type NamedWarning } from './warning-te
 export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string | NamedWarning> {
   if (change.type === 'restored') {
     const { name, after } = change;
-    yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that were restored from before the host's last change; check that they are meant for this host`;
+    yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that the undo restores. The host has changed since those values were written, so check that they do not belong to another tenant`;
   }
   if (change.type !== 'host' || change.after === null) return;
   const { name, before, after } = change;

@@ -159,7 +159,7 @@ export class MemberCalls {
     }
     if (cluster !== null && cluster !== clusterId()) {
       return conflict(
-        `node ${id} at ${addr} belongs to another cluster: start it with --standby and a new, empty data directory (keep the old one)`,
+        `node ${id} at ${addr} belongs to another cluster: start it with --standby (instead of initial_cluster) and a new, empty data directory (keep the old one)`,
       );
     }
     if ((this.#recordOf(id)?.instance ?? instance) !== instance) {

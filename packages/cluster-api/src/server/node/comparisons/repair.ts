@@ -192,7 +192,8 @@ export class Repair {
 
   #findObjection(): string | null {
     const { store, isAutomatic, time } = this.#options;
-    if (!isAutomatic) return 'auto_repair is off';
+    if (!isAutomatic)
+      return 'auto_repair is off (to allow the repair, see docs/operations/incidents.md#a-quarantined-node)';
     const isAgain = store.lastRepair !== null && Math.abs(time() - store.lastRepair.time) < REPAIR_PAUSE_MS;
     return isAgain ? 'it was repaired less than an hour ago, so check its disk and its memory' : null;
   }

@@ -102,7 +102,7 @@ export class ReadBarriers {
   }
 }
 
-const NO_QUORUM = 'no leader with a quorum confirmed the read in time';
+const NO_QUORUM = 'no leader with a quorum responded in time';
 
 function end(group: Group, message: string): void {
   for (const resolve of group.resolvers) resolve({ type: 'unavailable', message });

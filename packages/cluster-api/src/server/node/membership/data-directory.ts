@@ -88,7 +88,7 @@ const SESSIONS_DROPPED =
 
 export const ONE_RESTORE_ADVICE = [
   'Restore on this node only: each restore makes a separate cluster.',
-  'Start the other nodes with empty data directories and --standby, then run metadctl member add for each.',
+  'Start the other nodes with empty data directories and --standby (instead of initial_cluster), then run metadctl member add for each.',
 ];
 
 interface RestoredNode {

@@ -33,6 +33,7 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
     print('  unconfirmed: no quorum confirmed the data in this backup, so check your most important values');
   print(`  new cluster ${restored.cluster} with node ${id}, at version ${restored.version}`);
   print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
+  print("  also pass the node's token and TLS settings, if it has any, for example with --config FILE");
   for (const line of ONE_RESTORE_ADVICE) print(line);
   if (restored.warning !== null) print(`WARNING: ${restored.warning}`);
 }

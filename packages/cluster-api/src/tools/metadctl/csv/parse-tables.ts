@@ -188,7 +188,7 @@ class TableSplitter {
   #begin(header: Row): void {
     if (header.cells.length > MAX_COLUMNS || this.all.length === MAX_TABLES)
       throw new FileError(
-        `${this.#file}:${header.line}: a file can have at most 1,000 columns and 1,000 headers`,
+        `${this.#file}:${header.line}: a file can have at most 1,000 columns, and at most 1,000 tables (each header row starts a table)`,
       );
     this.#headings = header.cells;
     this.#candidates = candidatesIn(header.cells, this.#flags);

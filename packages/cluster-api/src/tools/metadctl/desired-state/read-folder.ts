@@ -50,7 +50,7 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
       if (TABLE.test(top) ? desired.hosts.size === size : text.trim() === '')
         desired.unread.set(partOf(names), `${file} is empty`);
     }
-    if (bytes > MAX_BYTES) throw new FileError(`the files in ${folder} have more than 1 GiB`);
+    if (bytes > MAX_BYTES) throw new FileError(`the files in ${folder} exceed the limit of 1 GiB in total`);
   }
   addBootFiles(desired, bootFiles, folder);
   // A submodule that was not fetched, or a volume that is not mounted, leaves an empty folder.

@@ -74,7 +74,7 @@ async function planReattach(
   const { record, conditions } = (await selectExistingHost(text, session)).host;
   if (!record?.enrolled)
     throw new CommandError(
-      `${printable(text)} is not enrolled (automatically registered), so it cannot be reattached to a VM; to give it a new address, use metadctl host bind`,
+      `${printable(text)} was registered manually, so it cannot be reattached to a VM; to give it a new address, use metadctl host bind`,
       EXIT.conflict,
     );
   const { name, enrolled, macs = [], instanceId } = record;

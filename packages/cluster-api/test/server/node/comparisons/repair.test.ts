@@ -53,7 +53,10 @@ test('an outvoted node with a full disk tells its peers before it goes into quar
 });
 
 test.for([
-  [{ isAutomatic: false }, 'auto_repair is off'],
+  [
+    { isAutomatic: false },
+    'auto_repair is off (to allow the repair, see docs/operations/incidents.md#a-quarantined-node)',
+  ],
   [{ repairedMinutesAgo: 59 }, 'it was repaired less than an hour ago, so check its disk and its memory'],
   [{ releases: ['0.6.0', '0.6.1'] }, 'the voters run different releases (0.6.0, 0.6.1)'],
 ] as const)(

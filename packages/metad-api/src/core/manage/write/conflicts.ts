@@ -87,7 +87,7 @@ export function describeConflict(
     case 'notEnrolled':
       return {
         reason: 'conflict',
-        message: `the host ${name} is not enrolled (registered automatically), so it cannot be reattached; it already serves any VM that has the host's MAC address`,
+        message: `the host ${name} was registered manually, so it cannot be reattached; it already serves any VM that has the host's MAC address`,
       };
     case 'uuidTaken':
       return {
