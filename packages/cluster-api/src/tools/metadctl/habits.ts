@@ -41,7 +41,7 @@ const ADD_LEARNER = 'to add a running node as a learner, run metadctl member add
 const NODES =
   'to see the nodes and their leader, run metadctl status; to change them, see metadctl member --help';
 const GRANTS =
-  'to see the mapping and the rules of a client, run metadctl host show ADDRESS; to change them, run metadctl host edit NAME with --path, --allow or --forbid';
+  "to see a client's /self mapping and access rules, run metadctl host show ADDRESS; to change them, run metadctl host edit NAME with --path, --allow or --forbid";
 const REMOVE_NODE = 'to take a node out of its cluster, run metadctl member remove ID';
 
 /** Words that look like subcommands of `backup`. It has none, and takes such a word for the name of a file. */
@@ -214,7 +214,7 @@ export function warnOfBackupVerbs(program: Command): void {
     const [name, [word = '']] = [command.name(), command.args];
     const hint = BACKUP_HINTS.get(word);
     if (hint === undefined || (name !== 'backup' && name !== 'backups')) return;
-    const effect = name === 'backup' ? 'writes all data, with their secrets, to' : 'reads the folder';
+    const effect = name === 'backup' ? 'writes all data, including secrets, to' : 'reads the folder';
     process.stderr.write(
       `metadctl: warning: ${name} has no subcommand "${word}", so this ${effect} ./${word}; ${hint}\n`,
     );

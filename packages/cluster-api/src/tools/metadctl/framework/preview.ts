@@ -21,7 +21,7 @@ export async function awaitPreview(
   try {
     const preview = await asking;
     if (preview !== null) return { preview, warnings: preview.warnings };
-    return { preview, warnings: isDry ? [`this node runs a release without previews, ${UNKNOWN}`] : [] };
+    return { preview, warnings: isDry ? [`this node's release cannot preview writes, ${UNKNOWN}`] : [] };
   } catch (error) {
     if (!isDry || statusOf(error) !== 403 || !(error instanceof Error)) throw error;
     const reason = refusalText(error);

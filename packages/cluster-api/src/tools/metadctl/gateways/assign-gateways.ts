@@ -32,7 +32,7 @@ export async function assignGateways(
   const networks = new Set(change.add?.map(({ network }) => network));
   const createdNetworks = await createNetworks(networks, 'the assignment is stored', session);
   const lines = [
-    `revision ${revision} is stored for ${listNames(gateways.map((name) => ({ name })))}`,
+    `assignment revision ${revision} is stored for ${listNames(gateways.map((name) => ({ name })))}`,
     ...createdNetworks.map(describeCreated),
   ];
   if (waitMs !== null) lines.push(await waitForGateways(result, waitMs, session));
@@ -58,7 +58,7 @@ async function confirmDisruption(
       if (statusOf(error) !== 400) throw error;
       // A node of release 0.8.0 has no dry run. If the change itself is invalid, the write fails with the same error.
       const warnings = [
-        'the node cannot preview this change, which may move a VLAN to another tenant or leave VMs without metadata',
+        'the node cannot preview this change, so it is unknown whether the change would move a VLAN to another tenant or leave VMs without metadata',
       ];
       return { disruptive: Boolean(change.force || change.accept || change.remove), warnings };
     });

@@ -348,9 +348,9 @@ async function describeKept(name: string, session: ManageSession): Promise<strin
   if (used !== null && !kept.includes(used))
     session.warn(
       `the gateway ${name} last used the key ${printable(shortDigest(used))}, which is now revoked; ` +
-        'its VMs get no metadata until you install its newest file with metad-gateway setup',
+        'its VMs get no metadata until you install its newest configuration file with metad-gateway setup',
     );
-  return `the gateway ${name} now has only the key ${kept.map(shortDigest).join(', ')}; check that metad-gateway status shows it`;
+  return `the gateway ${name} now has only the key ${kept.map(shortDigest).join(', ')}; to check that the gateway uses this key, run metad-gateway status on its hypervisor`;
 }
 
 function parseName(text: string): string {

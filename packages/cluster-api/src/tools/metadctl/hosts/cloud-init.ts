@@ -146,7 +146,7 @@ export function planBootFiles(
   if (wanted.meta !== undefined) {
     if (content.size === 0 && record?.mapping[SEED_KEY.slice(1)] !== undefined)
       throw new CommandError(
-        `${name} gets its meta-data through the /self mapping key cloud-init; first give the host its own boot files, with --cloud-init FOLDER`,
+        `${name} gets its meta-data through the /self mapping key cloud-init, so --meta cannot change it; first give the host its own boot files, with --cloud-init FOLDER`,
         EXIT.conflict,
       );
     const metaData = withMetaValues(name, files.get('meta-data') ?? Buffer.alloc(0), wanted.meta);

@@ -189,13 +189,13 @@ function formatContent({
   const [{ bootFiles, profileFiles, answer } = { answer: null }] = explanations;
   if (bootFiles !== undefined)
     return answer?.status === 200
-      ? `${title} gets this path from its boot files: ${printable(filesWithOrigins((profileFiles && ownFiles) ?? bootFiles, profileFiles).join(', '))}. No rule applies to them.`
+      ? `${title} gets this path from its boot files: ${printable(filesWithOrigins((profileFiles && ownFiles) ?? bootFiles, profileFiles).join(', '))}. Access rules do not apply to boot files.`
       : `${title} sees nothing there: its boot files have no such path.`;
   if (isEmpty(grant)) {
     const remedy = range !== null ? `range edit ${range}` : `host edit ${address}`;
     const advice =
       (name ?? range) === null
-        ? `To add it, run metadctl host add NAME ${address}.`
+        ? `To register this address as a host, run metadctl host add NAME ${address}.`
         : `To let it read a path, run metadctl ${remedy} --path KEY=PATH.`;
     return `${title} sees nothing: it has neither a /self mapping nor access rules.\n${advice}`;
   }

@@ -100,7 +100,7 @@ function describeNamed(hosts: readonly ManagedHost[]): string | null {
   const names = hosts.map(({ name }) => name);
   if (names.length === 0) return null;
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
-  return `that is the name of the VM of ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+  return `a VM with that name is registered as ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
 }
 
 export async function readCondition(

@@ -113,7 +113,7 @@ async function planAddition(
   if (label) warnings.push(`${name} is a new host, although ${label}`);
   if (grantsDiffer(addressGrants))
     warnings.push(
-      `the addresses of ${name} have different mappings or rules, so a new address can read only what all the host's other addresses in that network can read; see metadctl host show ${name}`,
+      `the addresses of ${name} have different mappings or rules, so a new address gets only the access that the host's other addresses in the same network have in common; see metadctl host show ${name}`,
     );
   return { ...plan, warnings };
 }

@@ -113,7 +113,7 @@ export function editCommand(options: ProgramOptions): Command {
 function parseFilter(text: string, earlier: string | undefined): string {
   if (earlier !== undefined) throw new InvalidArgumentError('Give this option only once.');
   if (text !== '') return text;
-  throw new InvalidArgumentError('Expected a text that is not empty.');
+  throw new InvalidArgumentError('Expected a non-empty value.');
 }
 
 async function planEdit(

@@ -82,7 +82,7 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
     const [name] = [...cells].find(([, values]) => !survivesReimport(values.get(column))) ?? [];
     if (name !== undefined)
       warn(
-        `the ${column} of ${name} has white space that would be lost if metadctl apply wrote it from this table; to keep the exact value, use metadctl export`,
+        `the ${column} value of ${name} has white space that would be lost if metadctl apply wrote it from this table; to keep the exact value, use metadctl export`,
       );
   }
   const printRows = (rows: string[][]): void => {

@@ -273,7 +273,9 @@ async function readPageWithStates(
     signal,
   });
   if (state !== undefined && cursor === null && page.silent.length > 0)
-    warn('some nodes did not respond, so the state of their guests may be wrong; see metadctl status');
+    warn(
+      'some nodes did not respond, so the listed state may be wrong for hosts that use those nodes; see metadctl status',
+    );
   return {
     hosts: page.hosts
       .filter((host) => host.name.startsWith(prefix) && (instanceId ?? host.instanceId) === host.instanceId)

@@ -89,7 +89,7 @@ async function planReattach(
   const isDriveUnknown = vm === null || vm.drive === 'unknown';
   if (uuid !== enrolled.uuid && uuid !== instanceId && !hasDrive)
     warnings.push(
-      `the instance id does not change, so cloud-init does not set the guest up again. ${isDriveUnknown ? 'Unless it boots from a cloud-init drive, its' : 'Its'} reboots depend on the cluster being reachable until you follow docs/operations/reboots.md#protect-existing-vms`,
+      `the instance id does not change, so cloud-init does not set the guest up again. ${isDriveUnknown ? 'Unless the guest boots from a cloud-init drive, its' : "The guest's"} reboots depend on the cluster being reachable; to fix that, follow docs/operations/reboots.md#protect-existing-vms`,
     );
   const macOf = (nic: string) => nic.split('@')[0];
   const hasNewMac = nics.some((nic) => !macs.map(macOf).includes(macOf(nic)));

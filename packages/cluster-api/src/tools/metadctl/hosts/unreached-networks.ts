@@ -35,7 +35,7 @@ export async function warningsOfUnreached(
       printable(
         isMacClient(ip)
           ? `no gateway serves the network ${network}, so ${ip} gets no metadata yet; ${adviceFor(network)}`
-          : `no proxy or listener serves the network ${network}, so ${ip} gets no metadata yet; check the name, or give the network a proxy or a listener`,
+          : `no proxy or listener serves the network ${network}, so ${ip} gets no metadata yet; check the network name, or give the network a proxy or a listener`,
       ),
     );
   }
@@ -49,7 +49,7 @@ export async function warningsOfNoGateway(network: string, session: ManageSessio
 }
 
 function adviceFor(network: string): string {
-  return `check the name, or pass --network ${network}=BRIDGE to metadctl gateway assign or gateway add`;
+  return `check the network name, or pass --network ${network}=BRIDGE to metadctl gateway assign or gateway add`;
 }
 
 async function isUnreached(ip: string, { client, signal }: ManageSession): Promise<boolean> {

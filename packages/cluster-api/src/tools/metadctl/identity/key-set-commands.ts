@@ -37,7 +37,7 @@ export function exportCommand(options: ProgramOptions): Command {
         // Otherwise the web server would show the withdrawn keys for ever.
         if (discovery === null && existsSync(keyFile)) {
           publish(keyFile, { keys: [] });
-          session.warn(`removed all keys from ${printable(keyFile)}`);
+          session.warn(`removed all keys from ${printable(keyFile)}, because identity tokens are disabled`);
         }
         const { configuration, keySet } = enabled(discovery);
         const files = [publish(keyFile, keySet), publish(join(folder, CONFIGURATION_PATH), configuration)];

@@ -132,7 +132,7 @@ export class EtcdClient {
         [CODE.denied]: `this user may not read ${name}; grant it read access, or choose a --prefix that it may read`,
         [CODE.outOfRange]: `etcd was compacted while the import read revision ${this.#revision}; nothing was written, so run the command again`,
         [CODE.unauthenticated]:
-          "the login has expired; run the command again, or raise the lifetime of etcd's tokens",
+          "the etcd login has expired; run the command again, or raise the lifetime of etcd's tokens",
       },
     );
     const page = PAGE.safeParse(answer);

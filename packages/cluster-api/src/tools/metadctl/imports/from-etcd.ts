@@ -38,7 +38,7 @@ export async function readEtcd(
   for (const group of groups.keys())
     if (!seen.has(group))
       throw new CommandError(
-        `etcd has no group ${group} of the original Metad; it has ${[...seen.keys()].join(', ') || 'none'}`,
+        `etcd has no group ${group} of the original Metad; groups found: ${[...seen.keys()].join(', ') || 'none'}`,
         EXIT.notFound,
       );
   for (const [group, keys] of seen)
@@ -50,7 +50,7 @@ export async function readEtcd(
   // etcd does not record which prefix a group was started with.
   if (prefix !== ROOT && groups.size === 0 && seen.size > 1)
     buffer.note(
-      `the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some of them used another prefix in the original Metad, select the groups to import with --group`,
+      `the import assumes that the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some of them used another prefix in the original Metad, select the groups to import with --group`,
     );
   const others = await etcd.countUnread();
   if (others !== 0)
@@ -71,7 +71,10 @@ async function readGroups(
     for await (const [key, value] of etcd.below(METAD_PREFIX, buffer)) {
       const [, kind, group = '', path = ''] = GROUP_KEY.exec(key) ?? [];
       if (kind === undefined) {
-        buffer.leaveOut(key, 'it is neither a mapping nor rules');
+        buffer.leaveOut(
+          key,
+          'this internal key of the original Metad contains neither a mapping nor access rules',
+        );
         continue;
       }
       seen.set(group, (seen.get(group) ?? 0) + 1);

@@ -104,7 +104,7 @@ function explain(error: unknown): string {
   if (/^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(code))
     return 'its certificate is from an unknown authority; pass the CA certificate with --source-ca';
   if (/^ERR_SSL_.*ALERT_(?:CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA)$/.test(code))
-    return 'it needs a client certificate that it trusts; give one with --source-cert and --source-key';
+    return 'the server requires a trusted client certificate; give one with --source-cert and --source-key';
   if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH') return '--source-key is not the key of --source-cert';
   return reasonOf(error);
 }

@@ -108,7 +108,7 @@ export class ImportBuffer {
       addresses.set(client, { mapping, rules });
       if (rules === null && [...mapping.values()].some((target) => segmentsOf(target).includes('*')))
         this.note(
-          `${client} has * in a mapping target, but no access rules; in metad, the * grants no access, so add rules for this client`,
+          `${client} has * in a mapping target, but no access rules; after the import, the * alone grants no access, so add rules for this client`,
         );
       if (mapping.has('/cloud-init'))
         this.note(

@@ -86,7 +86,7 @@ export async function scheduleBackups(
     cluster.print(`wrote the decryption key for the backups to ${keys.shown(KEY)}`);
   await installSchedule(schedule, voters, cluster);
   cluster.print(
-    `Keep a copy of ${keys.shown()} at another site: a restore needs it${isOwn ? '' : ', and your private key'}.`,
+    `Keep a copy of ${keys.shown()} at another site: a restore needs this directory${isOwn ? '' : ' and your private key'}.`,
   );
 }
 

@@ -81,8 +81,8 @@ const INSTRUCTIONS = {
     others: 'On each other hypervisor, run now:',
   },
   restored: {
-    all: 'On each hypervisor, unless a voter has kept its address, run now:',
-    others: 'On each other hypervisor, unless a voter has kept its address, run now:',
+    all: 'If all voters have new addresses, run this now on each hypervisor:',
+    others: 'If all voters have new addresses, run this now on all other hypervisors:',
   },
 };
 

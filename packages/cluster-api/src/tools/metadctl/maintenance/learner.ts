@@ -57,7 +57,7 @@ export async function addLearner(address: string, flags: LearnerFlags, cluster: 
   const endpoint = endpointOf({ address });
   for (const machine of hypervisors) {
     await machine.run('metad-gateway prefer "$NODE"', { NODE: endpoint });
-    cluster.print(`${machine.address}: the gateway prefers the learner`);
+    cluster.print(`${machine.address}: the gateway now tries the learner first`);
   }
   if (hypervisors.length === 0) tellToPrefer(address, cluster);
 }

@@ -32,7 +32,7 @@ export async function renew(
       `if systemctl is-active --quiet metad; then systemctl reload metad; else ${START}; fi`,
     );
     const end = keys.certificateOf(holder)?.validToDate.toISOString().slice(0, 10);
-    cluster.print(`${holder.address}: the certificate lasts until ${end}`);
+    cluster.print(`${holder.address}: the certificate is valid until ${end}`);
   }
   for (const node of members) await keys.makeNodeFile(node, cluster.record);
   // A member with `tls_manage_cert` shows that certificate on its manage port, and not the renewed one.

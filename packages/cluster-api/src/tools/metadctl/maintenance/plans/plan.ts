@@ -95,7 +95,7 @@ export function risksOfStarting(nodes: readonly NodeFacts[], survey: Survey): st
     if (rivals.length > 0)
       throw conflict(
         `node ${id} at ${address} belongs to the cluster ${data.cluster}, but another cluster with the same keys is at ${listAddresses(rivals)}. ` +
-          `Only one of them may run; to retire the other, ${TAKE_BACK}`,
+          `The two clusters must not both run; to retire one of them, ${TAKE_BACK}`,
       );
     if (!mayWork && !runs && !isEnabled)
       risks.push(

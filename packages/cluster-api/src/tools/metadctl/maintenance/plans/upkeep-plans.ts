@@ -39,7 +39,9 @@ export function chooseNodes(
       ? record.learners?.find((one) => one.address === address)
       : { id: node.id, address };
     if (holder === undefined)
-      throw conflict(`${address} is not a known learner; run metadctl cluster add-learner ${address}`);
+      throw conflict(
+        `${address} is a learner that the key directory does not list; run metadctl cluster add-learner ${address}`,
+      );
     return { holder, node };
   });
 }
@@ -103,7 +105,7 @@ export function planReplacement(
   const present = futureVoter(survey, address);
   if (present !== undefined && present.id !== node.id)
     throw conflict(
-      `${address} has node ${present.id}. If that node has moved there, run metadctl cluster move ${address}`,
+      `${address} already has a different node, node ${present.id}. If that node has moved there, run metadctl cluster move ${address}`,
     );
   // A node that works has its data from the cluster: it needs no repair, or an earlier run has added it.
   const empties = !works(node.id);
@@ -116,7 +118,7 @@ export function planReplacement(
     );
   if (empties && present?.data && present.data.cluster !== asked.cluster && !present.isBarred)
     risks.push(
-      `${address} has version ${present.data.version} of another cluster, ${present.data.cluster}. Its writes will no longer be served.`,
+      `${address} has version ${present.data.version} of another cluster, ${present.data.cluster}. That data will be set aside and no longer served.`,
     );
   const steps = [
     `set up node ${node.id} at ${address}`,
@@ -154,7 +156,9 @@ export function planMove(survey: Survey, { addresses, members, answering, isForc
     moved.push({ ...known, address });
   }
   if (members.some((old) => addresses.includes(old.address) && !moved.some(({ id }) => id === old.id)))
-    throw conflict('another member has one of these addresses; specify the new address of that member too');
+    throw conflict(
+      'one of these addresses is still registered to another member; specify the new address of that member too',
+    );
   const live = moved.filter(({ id, address }) =>
     answering.some((one) => one.id === id && one.address !== address),
   );
@@ -162,7 +166,7 @@ export function planMove(survey: Survey, { addresses, members, answering, isForc
   const steps = [
     ...moved
       .filter((node) => !live.includes(node))
-      .map(({ id, address }) => `let node ${id} run at ${address}`),
+      .map(({ id, address }) => `configure node ${id} to run at ${address}`),
     ...live.map(
       ({ id, address }) =>
         `restart node ${id} at ${address}, if the cluster keeps its quorum and the gateways can reach another voter`,
@@ -196,7 +200,7 @@ export function planLearner(
 
 /** `losesKey`: the key in the key directory opens the present backups, but no key at hand opens the planned ones. */
 export function planSchedule(survey: Survey, record: ClusterRecord, target: string, losesKey: boolean): Plan {
-  const risk = `${survey.keys}/backup.key decrypts the existing backups, but will not decrypt the new ones. To check your own private key, pass it with --identity.`;
+  const risk = `${survey.keys}/backup.key decrypts the existing backups, but will not decrypt the new ones. To check that your own private key will decrypt them, pass it with --identity.`;
   return {
     risks: losesKey ? [risk] : [],
     steps: [
