@@ -58,7 +58,7 @@ export abstract class LinkRouting {
   queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
     return (
       this.linkTo(to)?.queryPeer(question, timeoutMs) ??
-      Promise.resolve(unresponsive('there is no connection to it'))
+      Promise.resolve(unresponsive('there is no connection to that node'))
     );
   }
 

@@ -48,7 +48,10 @@ export class MemberDials {
     const options = this.#dialOptions(dialled.record.addr, { type: 'link', ...dialled }, timeoutMs);
     return dial(options, (outcome) => {
       if (outcome.type === 'identified') {
-        settle({ type: 'failed', reason: 'the node sent its identity and opened no connection' });
+        settle({
+          type: 'failed',
+          reason: 'the node responded with its identity, but did not open a peer connection',
+        });
         return;
       }
       const admission = outcome.type === 'opened' ? this.#admit(outcome.peer, member()) : null;

@@ -71,7 +71,9 @@ export class SnapshotBuilds {
       if (reader === null) this.#options.logger.warn({ file: newest.file }, 'deleted a damaged snapshot');
       await reader?.close();
     }
-    throw new Error(`no usable snapshot with entry ${atLeast} after ${MAX_ATTEMPTS} attempts`);
+    throw new Error(
+      `could not create a usable snapshot that includes log entry ${atLeast} after ${MAX_ATTEMPTS} attempts`,
+    );
   }
 
   /**

@@ -155,7 +155,7 @@ export class FileRewrites {
       const mebibytes = Math.ceil(usedBytes / 1024 ** 2);
       throw new StoreError(
         'full',
-        `a copy of the state database needs ${mebibytes} MiB beyond the disk's reserve; free up disk space`,
+        `a copy of the state database needs ${mebibytes} MiB in addition to the reserved disk space; free up disk space`,
       );
     }
     this.progress = 'copying the state';

@@ -87,7 +87,7 @@ export class ClusterCredentials implements LinkSecurity {
     if (presented !== null && presented.leaf.validToDate.getTime() <= Date.now())
       return `the certificate of the peer has expired; ${expiredNodeAdvice(this.#tls.ca)}`;
     if (presented !== null && !presented.isTrusted(this.#tls.ca))
-      return "the authority of the peer's certificate has expired, or tls_ca no longer has it";
+      return "the CA that signed the peer's certificate has expired, or is no longer in tls_ca";
     const { mode, certificate } = this.#tls.ports.cluster;
     if (mode === 'off' || mode === 'both') return null;
     if (!isEncrypted)

@@ -219,7 +219,7 @@ function checkSameId(peer: PeerIdentity, self: PeerIdentity): string | null {
     : `two processes have the id ${self.node}: start the newer one with another id and its own data directory`;
 }
 
-const addressAdvice = `the recorded address of another node is the address of this one; correct it with metadctl member move ID=HOST:PORT (list all moved nodes in a single command)`;
+const addressAdvice = `the membership lists another node at this node's address; correct that entry with metadctl member move ID=HOST:PORT (list all moved nodes in a single command)`;
 
 function wrongNode(found: NodeId, expected: NodeId): string {
   return `this is node ${found}, not node ${expected}: ${moveAdvice(expected)}`;
@@ -269,6 +269,6 @@ export function checkDuplicateProcess(
   const { node } = peer;
   const reason =
     `node ${node} is running twice: at ${addr}, and here on a copy of its data directory; stop this process and never start ` +
-    `that copy again; or, to move the node here, stop the other process and ${moveAdvice(node)}`;
+    `that copy again. If you want to move the node here instead, stop the other process and ${moveAdvice(node)}`;
   return { type: 'refused', reason, without: null };
 }

@@ -156,12 +156,12 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
           {...bind('removeAfter')}
         />
         <Check
-          label="The learners may forward the SSH host keys and passwords that guests report"
+          label="Allow the learners to forward the SSH host keys and passwords that guests report"
           checked={form.reports}
           onChange={(reports) => setForm({ ...form, reports })}
         />
         <Check
-          label="The learners may forward requests for identity tokens"
+          label="Allow the learners to forward requests for identity tokens"
           checked={form.tokens}
           onChange={(tokens) => setForm({ ...form, tokens })}
         />

@@ -129,7 +129,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
               Your text is kept.{' '}
               {present.isComplete
                 ? 'Both changes are merged line by line, and you see the result before you save.'
-                : 'But the branch is now too large to edit as a whole. Copy your text, and edit its parts.'}
+                : 'However, the branch is now too large to edit as a whole. Copy your text, and edit smaller branches one at a time.'}
             </p>
             {present.isComplete && (
               <button type="button" onClick={merge}>

@@ -192,7 +192,7 @@ function StoredValues({
       <footer class="muted">
         {isComplete
           ? count(values.size, 'value') + tooLargeNote
-          : `The first ${count(values.size, 'value')}. Choose a smaller branch to see and edit all of it.`}
+          : `Showing only the first ${count(values.size, 'value')}. To see and edit the rest, choose a smaller branch.`}
       </footer>
     </>
   );

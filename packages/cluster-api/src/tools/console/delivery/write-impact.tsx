@@ -66,7 +66,7 @@ export function WriteImpact({
 }
 
 /**
- * Returns a sentence such as `2 of them gain access, each to up to 3 values.` Null if nobody gains or loses on this
+ * Returns a sentence such as `2 of them gain access to as many as 3 values each.` Null if nobody gains or loses on this
  * side.
  */
 function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): string | null {
@@ -78,5 +78,5 @@ function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): str
   const who = `${preview?.effectsTruncated ? 'At least ' : ''}${lists.length} of them`;
   return lists.length === 1
     ? `${who} ${verb}s access to ${most}${more}.`
-    : `${who} ${verb} access, each to up to ${most}${more}.`;
+    : `${who} ${verb} access to as many as ${most}${more} each.`;
 }

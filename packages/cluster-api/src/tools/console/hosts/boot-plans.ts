@@ -37,7 +37,7 @@ export async function planFile(owner: string, edit: FileEdit, context: PlanConte
   // Older hosts keep their cloud-init files (a seed) in the data tree, and map them to `/self/cloud-init`.
   if (edit.text !== null && before.addressGrants.some(({ mapping }) => mapping.has('/cloud-init')))
     boot.warnings.push(
-      'The host can still read its old cloud-init files at /self/cloud-init. If they contain secrets, remove that key from the mapping.',
+      'The host can still read its old cloud-init files at /self/cloud-init. If they contain secrets, remove the key cloud-init from the mapping.',
     );
   const [replaced] = before.record?.profileFiles?.[edit.file] ?? [];
   const adds = edit.file === 'meta-data' || (before.record?.merge && JOINED_FILES.includes(edit.file));

@@ -175,7 +175,7 @@ function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly 
   const withoutRangeText =
     mapping === null && rules === null
       ? 'No host, range or mapping has this address.'
-      : 'This address has a mapping or rules of its own, and no host.';
+      : 'This address has a mapping or rules of its own, but does not belong to a host.';
   return (
     <p class="padded">
       {range ? `The range ${range} serves this address.` : withoutRangeText}{' '}

@@ -110,7 +110,7 @@ export function Report({ report: { boot, password, allowed } }: { readonly repor
       {boot === null && password === null ? (
         <p class="padded muted">
           {allowed
-            ? 'None yet. The guest reports at the end of its boot, if its user-data has phone_home.'
+            ? 'None yet. The guest reports its SSH host keys at the end of its boot, if its user-data has phone_home.'
             : 'No network of this host allows guests to report SSH host keys and passwords. You can turn reports on for a network on the Networks page.'}
         </p>
       ) : (

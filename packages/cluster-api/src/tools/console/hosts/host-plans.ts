@@ -262,7 +262,9 @@ export async function withDataRemoved(
     warnings:
       others.length === 0
         ? []
-        : [`Other clients can still read ${path}, such as ${others.slice(0, MAX_NAMED_READERS).join(', ')}.`],
+        : [
+            `Other clients can still read ${path}. They include ${others.slice(0, MAX_NAMED_READERS).join(', ')}.`,
+          ],
     batch: { ...plan.batch, do: [...plan.batch.do, deletionOf(path)] },
   };
 }

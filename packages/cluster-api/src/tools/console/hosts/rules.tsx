@@ -259,7 +259,7 @@ function Editor({
         <span class="muted grow">
           {typed !== '' &&
             (hasValidPath
-              ? 'Allow or forbid the typed path before you save.'
+              ? 'You have entered a path without a rule. Allow or forbid that path before you save.'
               : (lengthError ?? 'A path must start with /.'))}
         </span>
         <button type="button" onClick={() => mayDiscard(!isUnchanged || typed !== '') && setDraft(null)}>

@@ -61,7 +61,7 @@ export function useLateSuccess({ error }: Write, isApplied: boolean, close: () =
   const hasSucceededLate = isApplied && error !== null;
   useEffect(() => {
     if (!hasSucceededLate) return;
-    announce({ text: 'Saved. The node has your change already.', warnings: [] });
+    announce({ text: 'Saved. Your change was applied despite the error.', warnings: [] });
     close();
   }, [hasSucceededLate]);
 }

@@ -43,7 +43,7 @@ export function checkExcludedItems({ data, exclude, locations }: DesiredState, a
         throw new CommandError(
           locations.locate(
             list,
-            `the files remove, move or replace item ${position} of the list ${list}, but its excluded value ${value} would stay in place; change the list with metadctl edit ${list}, and export it again`,
+            `the files remove, move or replace item ${position} of the list ${list}, but the value ${value} is excluded from the files and would stay in place; change the list with metadctl edit ${list}, and export it again`,
           ),
           EXIT.conflict,
         );

@@ -36,7 +36,7 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const foreign = old.find((name) => !isExported(name));
   if (foreign !== undefined)
     throw new CommandError(
-      `${join(folder, foreign)} is not from an export, and would be lost; move it away, or export to an empty folder`,
+      `${join(folder, foreign)} is not from an export, and would be lost if you exported to this folder; move it away, or export to an empty folder`,
       EXIT.conflict,
     );
   if (old.length > 0 && !flags.force)
@@ -82,7 +82,7 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const hostWithReleasedGrants = [...actual.hosts.values()].find(({ next }) => next !== undefined);
   if (hostWithReleasedGrants !== undefined)
     session.warn(
-      `the export omits the access limits that hosts keep from their released addresses (see metadctl host show ${hostWithReleasedGrants.name}); if you apply it to another cluster, a new address of such a host may get more access`,
+      `some hosts limit their next address to the access that a removed address had, and the export omits these limits. If you apply the export to another cluster, a new address of such a host could get more access. For an example, run metadctl host show ${hostWithReleasedGrants.name}`,
     );
   const isExcluded = matcherOf(flags.exclude ?? []);
   for (const pattern of flags.exclude ?? [])

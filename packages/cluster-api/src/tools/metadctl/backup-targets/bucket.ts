@@ -127,7 +127,9 @@ export class Bucket implements BackupTarget {
       for await (const chunk of content) {
         bytes += chunk.length;
         if (bytes > MAX_OBJECT_BYTES)
-          throw new CommandError(`${failure}: it is larger than 5 GiB; back up to a folder`);
+          throw new CommandError(
+            `${failure}: the backup is larger than the upload limit of 5 GiB; back up to a folder`,
+          );
         sha256.update(chunk);
         md5.update(chunk);
         yield chunk;

@@ -78,7 +78,7 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
         const keys = files.map(nameOfFile).join(' or ');
         throw new StoreError(
           'io',
-          `${name} is not encrypted for a key in ${keys}; pass the key of one of its recipients`,
+          `${name} is not encrypted for a key in ${keys}; pass the private key that matches a --recipient of this backup`,
         );
       },
     });
@@ -135,5 +135,5 @@ function describeWrongIdentity(line: string): string {
   if (line.startsWith('age1'))
     return 'this is a public key; pass the file with the private key, AGE-SECRET-KEY-1…';
   if (line.startsWith('AGE-SECRET-KEY-')) return 'this private key is incomplete, or has a typing error';
-  return 'expected a private key, AGE-SECRET-KEY-1…; for a passphrase, an SSH key or a plugin, decrypt with age -d and use a pipe';
+  return 'expected a private key, AGE-SECRET-KEY-1…; if decryption needs a passphrase, an SSH key or a plugin, decrypt with age -d and pipe the result to metadctl';
 }

@@ -182,7 +182,7 @@ export function parseKeep(text: string): number | 'all' {
 export function parsePeriod(text: string): number {
   const ms = readDuration(text);
   if (ms > 0 && ms <= MAX_PERIOD_MS && ms % 1000 === 0) return ms;
-  throw new InvalidArgumentError('expected whole seconds up to 366d, such as 1h or 1d');
+  throw new InvalidArgumentError('expected a duration of whole seconds from 1s to 366d, such as 1h or 1d');
 }
 
 function collect(text: string, earlier: readonly string[] = []): string[] {

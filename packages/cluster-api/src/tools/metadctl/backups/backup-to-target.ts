@@ -28,7 +28,7 @@ export interface TargetOptions extends RecordOptions {
 
 const MARKER = Buffer.from('No quorum has confirmed the data of the backup with this name.\n');
 const UNCONFIRMED =
-  'this backup is unconfirmed, so no older backups are removed, and metadctl status and check health do not report it; when the cluster has a quorum, run metadctl check data, and back up again';
+  'this backup is unconfirmed: no quorum has verified its data. Therefore no older backups are removed, and metadctl status and check health do not report this backup. When the cluster has a quorum, run metadctl check data, and back up again';
 
 type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted' | 'isUnconfirmed'>;
 

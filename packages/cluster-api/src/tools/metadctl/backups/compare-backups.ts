@@ -52,7 +52,7 @@ function summarize(
   if (versions[0] !== versions[1]) {
     const apart = `${one} is at version ${versions[0]}, and ${other} at version ${versions[1]}`;
     if (counts.none > 0)
-      return `${apart}; they have ${differences} that no write explains, so one of them is damaged`;
+      return `${apart}; they have ${differences} that the writes in between cannot explain, so one of the backups is damaged`;
     // The usual advice, to take both backups again, does not apply to a file that no running cluster has created.
     if (files.some(({ cluster }) => cluster === null)) {
       if (unreadable.length > 0) return `${apart}, and not everything can be compared`;

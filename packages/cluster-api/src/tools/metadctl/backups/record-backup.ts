@@ -107,7 +107,7 @@ export async function recordBackup(
     const isUnknown = Object(error).kind === 'unknownOutcome';
     warn(
       isUnknown
-        ? `the backup is stored, but may not be recorded in the cluster: ${reason}`
+        ? `the backup is stored, but it is unknown whether the cluster has recorded it: ${reason}`
         : `the backup is stored, but not recorded in the cluster, so metadctl status does not show it: ${reason}`,
     );
     return { recorded: false, place: null };
@@ -160,5 +160,7 @@ function warnOfMissing(
     return !listing.some((one) => one.name === last.name || isLater(one));
   });
   if (missing !== undefined)
-    warn(`the last recorded backup is missing here: ${missing.location}; ${target.missingAdvice}`);
+    warn(
+      `the last recorded backup is missing from this folder or bucket: ${missing.location}; ${target.missingAdvice}`,
+    );
 }
