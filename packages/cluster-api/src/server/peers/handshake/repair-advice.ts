@@ -14,7 +14,7 @@ export function moveAdvice(node: NodeId): string {
 
 /** For a member whose data directory is lost or was replaced. */
 export function replaceAdvice(node: NodeId): string {
-  return `if the node is a voter installed from a package, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, start it with --standby instead of initial_cluster, and with a new, empty data directory. Keep the old directory. Then add the node with metadctl member add ${node} HOST:PORT`;
+  return `if the node is a voter installed from a package, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, start it with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then add the node with metadctl member add ${node} HOST:PORT`;
 }
 
 /** For a node that was removed. It can keep its data directory, unless its id belongs to another node now. */
@@ -24,5 +24,5 @@ export function addAgainAdvice(node: NodeId): string {
 
 /** For a node that is not a member. */
 export function addAdvice(node: NodeId): string {
-  return `start it with --standby instead of initial_cluster, and with a new, empty data directory. Keep the old directory. Then add the node with metadctl member add ${node} HOST:PORT`;
+  return `start it with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then add the node with metadctl member add ${node} HOST:PORT`;
 }
