@@ -77,7 +77,7 @@ function findMissingToken(config: PortSettings, port: GuardedPort): Exposure | n
   const who = isLoopback(address) ? 'every user of this machine' : 'anybody who can reach the port';
   return {
     fault:
-      `the ${port} port (${formatAddress(address)}) has no token: unless a credential exists, ` +
+      `the ${port} port (${formatAddress(address)}) has no token: unless the cluster has a credential from metadctl token create, ` +
       `${who} can change data and membership`,
     remedy: `set ${port}_token_file`,
   };

@@ -103,7 +103,9 @@ function findDowngrades(running: NodeConfig, wanted: NodeConfig): string[] {
   const found = Object.keys(downgrades).filter((text) => downgrades[text]);
   return found.length === 0
     ? []
-    : [`The new settings would ${found.join(', and ')}; if you want that, restart the node`];
+    : [
+        `The new settings would ${found.join(', and ')}; such a change cannot be reloaded, so restart the node to apply it`,
+      ];
 }
 
 function hasNeutronSecret({ neutronSecrets = [] }: Pick<TrustSettings, 'neutronSecrets'>): boolean {

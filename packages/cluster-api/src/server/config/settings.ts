@@ -180,7 +180,7 @@ export const SETTINGS = z.object({
     flag(),
     null,
     'false',
-    'Reuse a recent read barrier (a check with the leader) for the boot file requests of a guest behind a gateway. Speeds up boots if this node is far from the leader',
+    'When a guest behind a gateway requests its boot files, skip the freshness check with the leader if one was done recently. Speeds up boots if this node is far from the leader',
   ),
   manage_token: secret(clients)(token().nullable(), '<token>', null, 'Admin token for the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
@@ -262,7 +262,7 @@ export const SETTINGS = z.object({
     flag(),
     null,
     'true',
-    'While this node is much slower than another voter, it transfers the leadership and delays its campaigns. With --avoid_slow_leader=false, it only reports that it is slow',
+    'Give up the leadership, and start elections later, while this node is much slower than another voter. With --avoid_slow_leader=false, the node only reports that it is slow',
   ),
   leader_priority: timing(
     integer({ min: 0, max: 100 }),
@@ -429,7 +429,7 @@ export const SETTINGS = z.object({
     integer({ min: 1, max: 1_000_000 }),
     '<count>',
     '20000',
-    "Maximum number of long polls and streams. ulimit -n also limits those that do not share a gateway's connection",
+    "Maximum number of long polls and streams. Each one that does not share a gateway's connection also counts toward ulimit -n",
   ),
   max_waiters_per_address: limits(
     integer({ min: 0, max: 1_000_000 }),

@@ -69,7 +69,7 @@ export class Daemon {
       if (!(error instanceof UnusableStateError)) throw error;
       options.logger.error(
         { err: error.cause },
-        'could not start with the state database; setting it aside and starting again so that it can be repaired',
+        'could not start with the state database; moving the file aside and restarting, so that this node can get a new copy from the cluster',
       );
       return await Daemon.#open(options, error.message);
     }

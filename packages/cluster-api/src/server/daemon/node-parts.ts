@@ -114,7 +114,7 @@ export class NodeParts {
     this.store = store;
     for (const table of store.log.resetTables)
       logger.error(
-        `reset a damaged table of the Raft log: the table ${table} of log.db was damaged; check the disk and the memory`,
+        `reset a damaged table of the Raft log: the table ${table} of log.db was damaged; check the disk and the memory of this machine`,
       );
     this.#supportedLevels = supportedLevels(config.maxFeatureLevel);
     this.self = new OwnIdentity({

@@ -32,7 +32,7 @@ export function formatInvitation(invitation: Invitation): string {
 export function parseInvitation(given: string): Invitation | string {
   const joined = given.replace(/\s/g, '');
   if (!joined.includes(PREFIX))
-    return 'the file contains no invitation; save the output of metadctl member invite -o value';
+    return 'the file contains no invitation; write the output of metadctl member invite -o value to the file';
   // Either the whole text is one invitation that may be wrapped over lines, or exactly one word in it is an invitation.
   const [word, ...others] = given.match(WORD) ?? [];
   const body = bodyOf(joined) ?? (word !== undefined && others.length === 0 ? bodyOf(word) : null);

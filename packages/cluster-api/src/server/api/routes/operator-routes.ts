@@ -54,8 +54,8 @@ export interface DebugTask {
 export type RunTask = (task: NodeTask, signal?: AbortSignal) => Promise<Result>;
 
 const NODE_ID = z
-  .int('a node id is a positive integer')
-  .min(1, 'a node id is a positive integer')
+  .int('a node id must be a positive integer')
+  .min(1, 'a node id must be a positive integer')
   .transform(nodeId);
 const ADDRESS = z
   .string()

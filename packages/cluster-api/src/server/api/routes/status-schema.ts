@@ -138,7 +138,7 @@ const TYPED = {
   state: z
     .enum(['Leader', 'Follower', 'Learner', 'Candidate', 'Shutdown'])
     .describe(
-      'Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data',
+      'The Raft role of the node. Shutdown means that the node is quarantined: it stays out of the cluster because its disk was rolled back or it cannot repair its data',
     ),
   current_term: COUNT,
   current_leader: COUNT.nullable(),
@@ -187,7 +187,7 @@ const TYPED = {
   stale: z
     .boolean()
     .describe(
-      'Whether the node may be out of date, because it has not recently confirmed that it has all committed writes',
+      'Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes',
     ),
   sync_fault: z.string().nullable().describe("Why the node can't sync its Raft log to disk"),
   delays_ms: z
@@ -243,11 +243,7 @@ const TYPED = {
   comparison: COMPARISON.nullable().describe(
     "The last consistency check of the nodes' data since this node started",
   ),
-  comparison_overdue: z
-    .boolean()
-    .describe(
-      "Whether this node's data has not been verified by a consistency check within the expected interval",
-    ),
+  comparison_overdue: z.boolean().describe("Whether a consistency check of this node's data is overdue"),
   damage: z
     .string()
     .nullable()

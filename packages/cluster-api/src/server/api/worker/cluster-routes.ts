@@ -54,7 +54,7 @@ const NEW_BACKUP = z
   .strictObject({
     ...BACKUP_RECORD.shape,
     place: PLACE.optional().describe(
-      'Also records the backup as the latest in this place (folder or bucket prefix). Requires feature level 6',
+      'The name of the folder or bucket prefix that contains the backup. If set, the backup is also recorded as the latest one there. Requires feature level 6',
     ),
   } satisfies ShapeOf<ClientArguments<'recordBackup'>[0]>)
   .refine(

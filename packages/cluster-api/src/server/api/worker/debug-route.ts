@@ -28,7 +28,9 @@ const DIAGNOSTICS = z.object({
   settings: DOCUMENT.nullable().describe(
     'The redacted settings of the node. Null if the consensus thread did not respond',
   ),
-  consensus: THREAD.nullable().describe('Null if the consensus thread did not respond'),
+  consensus: THREAD.nullable().describe(
+    'Diagnostics of the consensus thread. Null if the consensus thread did not respond',
+  ),
   http: THREAD,
 } satisfies ShapeOf<NodeDiagnostics>);
 

@@ -164,7 +164,7 @@ export class HttpThreadHandle {
   /** Has the HTTP thread sign an identity token for another node. */
   signToken(request: SigningRequest): Promise<TokenOutcome> {
     if (this.#served === null || this.#stopping)
-      return Promise.resolve(signingUnavailable('this node is not serving'));
+      return Promise.resolve(signingUnavailable('this node is starting or stopping'));
     const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
     this.#outbox.post({ type: 'signToken', id, request });
     return outcome;

@@ -31,7 +31,7 @@ export function logStaleness(
 }
 
 function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): string {
-  if (isStuck) return 'its consensus thread is stuck; check its disk, and restart it';
+  if (isStuck) return 'its consensus thread is stuck; check the disk, and restart the node';
   if (removal) return removal;
   if (lackOfRoom) return lackOfRoom;
   return hasLeader

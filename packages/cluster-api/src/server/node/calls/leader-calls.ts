@@ -76,7 +76,7 @@ export class LeaderCalls {
       });
     }
     if (command.type === 'setFeatureLevel') {
-      return refuse({ type: 'conflict', message: 'only the leader itself raises the feature level' });
+      return refuse({ type: 'conflict', message: 'only the leader itself may raise the feature level' });
     }
     if (command.type === 'compareRows')
       return refuse({ type: 'conflict', message: 'only the leader itself may start a consistency check' });

@@ -213,7 +213,7 @@ export class MemberCalls {
     await node.until((status) => status.role !== 'leader' || behind(status).length === 0, halfTicks);
     const late = behind(node.status());
     if (late.length > 0) {
-      const message = `${late.map((id) => `node ${id}`).join(', ')} can't become voters: they have not caught up with the log in time`;
+      const message = `${late.map((id) => `node ${id}`).join(', ')} did not catch up with the log in time, so the voters were not changed`;
       return refuse({ type: 'unreachable', message });
     }
     const outcome = await this.#options.voterListKeeper.announcing(added, () =>
@@ -240,7 +240,10 @@ export class MemberCalls {
       case 'noTarget':
         return refuse({ type: 'conflict', message: noTarget(to) });
       case 'timedOut':
-        return { type: 'unknown', message: 'no other node has become leader in time' };
+        return {
+          type: 'unknown',
+          message: 'the leadership transfer timed out before another node became leader',
+        };
       case 'stopping':
         return refuse({ type: 'stopping' });
       default:

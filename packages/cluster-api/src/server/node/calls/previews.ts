@@ -35,7 +35,7 @@ export class Previews {
       return {
         type: 'refused',
         reason: 'overloaded',
-        message: 'too many previews are waiting: try again later',
+        message: 'too many previews (dry runs of writes) are waiting: try again later',
       };
     this.#open += 1;
     this.#openBytes += command.byteLength;

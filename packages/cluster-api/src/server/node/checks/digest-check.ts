@@ -126,7 +126,7 @@ export class DigestCheck {
     this.#differingPeers.set(peer, index);
     this.#options.onMismatch(peer);
     if (last !== undefined) return;
-    const message = `node ${peer} has applied different log entries than this node: a node that differs from a quorum quarantines itself; if neither node does, compare the data of both with a backup, and replace the node whose data is wrong`;
+    const message = `node ${peer} has applied different log entries than this node: the node that differs from the majority will quarantine itself. If neither node is quarantined, compare the data of both with a backup, and replace the node whose data is wrong`;
     this.#options.logger.error({ peer, index, own, theirs }, message);
   }
 

@@ -116,7 +116,7 @@ export class RememberedDisks {
     const { mark } = remembers;
     if (!hasForgotten(this.#ownMark, mark)) return null;
     return (
-      'its disk was rolled back, for example to an old VM snapshot or copy: when it started it had entry ' +
+      'its disk was rolled back, for example to an old VM snapshot or copy: at startup it had entry ' +
       `${this.#markAtStart.matched} and was in term ${this.#markAtStart.term}, but node ${node} remembers that it had reached entry ` +
       `${Math.max(mark.matched, mark.committed)} and term ${mark.term}`
     );

@@ -397,7 +397,7 @@ export class Comparisons {
       return;
     }
     const { index } = round.start;
-    const difference = `its rows at index ${index} differ from those of ${nameNodes(round.verdict.agreeing)}`;
+    const difference = `its database rows at log index ${index} differ from those of ${nameNodes(round.verdict.agreeing)}`;
     onOutvoted(
       this.#corruption === null ? difference : `its state database is corrupt (${this.#corruption})`,
       round,

@@ -195,12 +195,14 @@ export class Repair {
     if (!isAutomatic)
       return 'auto_repair is off (to allow the repair, see docs/operations/incidents.md#a-quarantined-node)';
     const isAgain = store.lastRepair !== null && Math.abs(time() - store.lastRepair.time) < REPAIR_PAUSE_MS;
-    return isAgain ? 'it was repaired less than an hour ago, so check its disk and its memory' : null;
+    return isAgain
+      ? 'it was repaired less than an hour ago, and repeated damage suggests a faulty disk or memory'
+      : null;
   }
 
   #quarantineIf(damage: string, objection: string | null): boolean {
     if (objection === null) return false;
-    this.#quarantine(`${damage}, and it does not repair itself: ${objection}`);
+    this.#quarantine(`${damage}, and the node will not repair itself: ${objection}`);
     return true;
   }
 
@@ -217,7 +219,7 @@ export class Repair {
       onSetAside();
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      this.#quarantine(`${reason}, and it can't repair itself: ${error.message}`);
+      this.#quarantine(`${reason}, and the automatic repair failed: ${error.message}`);
     }
     this.#begin(reason, objection);
   }

@@ -95,5 +95,5 @@ export class ForwardedWrites {
   }
 }
 
-export const SKIPPED = 'this node received a snapshot instead of the log entry';
+export const SKIPPED = 'this node received a snapshot instead of the log entry for this request';
 export const TOO_LATE = 'no quorum confirmed the entry in time';

@@ -234,9 +234,9 @@ export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: as
 /** The message for the operator of a removed node. */
 export function removalMessage(node: NodeId, isLeftBehind = false): string {
   if (isLeftBehind)
-    return `most voters that this node knows belong to another cluster now, for example after a restore: stop this node; to use it in the new cluster, ${addAdvice(node)}`;
+    return `most voters in this node's membership list belong to another cluster now, for example after a restore: stop this node; to use it in the new cluster, ${addAdvice(node)}`;
   return (
-    'this node was removed from its cluster, or its id was given to another data directory: stop it; or, ' +
+    'this node was removed from its cluster, or a node with another data directory now has its id: stop this node or, ' +
     addAgainAdvice(node)
   );
 }

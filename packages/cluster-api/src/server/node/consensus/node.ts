@@ -257,7 +257,9 @@ export class Node {
     this.#storage.isSuspended = true;
     this.#raft.declineLeadership(true);
     this.#state.setDamage(damage);
-    this.#proposals.abandon('this node has found its state database damaged before it applied the entry');
+    this.#proposals.abandon(
+      'this node found that its state database is damaged before it could apply the log entry',
+    );
     this.#barriers.abandon(DAMAGED);
     this.#loop.schedule();
   }

@@ -174,7 +174,10 @@ export function refusalOf(
     case 'transferring':
       return { type: 'forwardToLeader', leader: null };
     case 'learnerBehind':
-      return { type: 'unreachable', message: `node ${result.node} does not catch up with the log` };
+      return {
+        type: 'unreachable',
+        message: `node ${result.node} is not catching up with the leader's log; check its network and disk`,
+      };
     case 'votersSilent':
       return { type: 'unreachable', message: describeUnresponsiveVoters(result.nodes) };
     case 'overloaded':

@@ -77,7 +77,7 @@ function nodeGauges({ node, store, transport, config }: SampleSources): Reading[
     ['metad_raft_learners', 'Members that receive the log and do not vote.', nodes.size - voters],
     [
       'metad_fault_tolerance',
-      'How many more voters may fail before writes are impossible; also 0 when they already are.',
+      'How many more voters can fail without a loss of quorum. Also 0 if the quorum is already lost.',
       faultTolerance(status, links),
     ],
     [

@@ -50,7 +50,7 @@ export class SyncProbe {
     const index = this.#options.lastIndex();
     if (this.#intervals !== null) {
       this.#intervals += 1;
-      if (this.#intervals === HANGING_INTERVALS) this.#report('an fsync of the log does not return');
+      if (this.#intervals === HANGING_INTERVALS) this.#report('an fsync of the Raft log is hanging');
     } else if (index === this.#lastIndex || this.#fault !== null) void this.#probe();
     this.#lastIndex = index;
   }

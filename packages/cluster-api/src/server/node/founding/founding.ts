@@ -109,7 +109,7 @@ export class Founding {
       if (proposal?.cluster === probe.cluster) return { type: 'found', proposal };
       return wait(
         `node ${node} at ${this.#members.get(node)} has a cluster already, and the data directory of this node is empty. ` +
-          'If it should contain data, stop this node and check whether the disk is mounted; ' +
+          'If the directory should contain data, stop this node and check whether the disk is mounted; ' +
           `if the data is lost, run metadctl cluster replace ${this.#node}. If metad was not installed from a package, ` +
           `run metadctl member replace ${this.#node} ${this.#node} ${this.#members.get(this.#node)} ` +
           'with the --endpoints of a member',
@@ -145,7 +145,7 @@ export class Founding {
     const nodes = [...this.#members.keys()].filter((node) => !this.#without.has(node)).sort((a, b) => a - b);
     if (!this.#isMajority(nodes.length)) {
       return wait(
-        `too many members are left out: only ${nodes.join(', ')} remain, less than a majority. Restart the members`,
+        `too many members are left out by metadctl found --without: the remaining nodes (${nodes.join(', ')}) are not a majority. Restart the members to reset the exclusions`,
       );
     }
     if (!nodes.includes(this.#node))

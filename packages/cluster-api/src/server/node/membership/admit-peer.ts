@@ -31,7 +31,7 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
   if (peer.cluster === null)
     return refuse(`node ${peer.node} is not a member of this cluster yet; add it with metadctl member add`);
   return refuse(
-    `node ${peer.node} is not a member of this cluster, or was removed; stop it; or, ${addAgainAdvice(peer.node)}`,
+    `node ${peer.node} is not a member of this cluster, or was removed; stop that node or, ${addAgainAdvice(peer.node)}`,
     findRemovalProof(self, peer, known),
   );
 }

@@ -32,7 +32,7 @@ export function quarantineMessage(node: NodeId, reason: string, { isInvited = fa
   const advice = isInvited
     ? `remove it with metadctl member remove ${node}, and start it with a new, empty data directory and an invitation that is not used up`
     : replaceAdvice(node);
-  return `quarantined, because ${reason}. Stop it and rebuild it: ${advice}`;
+  return `quarantined, because ${reason}. Stop the node and rebuild it: ${advice}`;
 }
 
 /** The quarantine message for a disk that was reverted to an older state, such as a VM snapshot. `loss` describes what it has lost. */
@@ -66,8 +66,8 @@ export function refuseQuarantined(dataDir: string): void {
   if (!existsSync(file)) return;
   const message = readFileSync(file, 'utf8').trim();
   throw new QuarantineError(
-    `the data directory ${dataDir} is ${message} (if the data of the other nodes is wrong instead, remove the file ` +
-      `${QUARANTINE_FILE} in it)`,
+    `the data directory ${dataDir} is ${message} (if this node's data is correct and the other nodes are wrong, lift the quarantine by removing the file ` +
+      `${QUARANTINE_FILE} from the data directory)`,
   );
 }
 

@@ -70,8 +70,8 @@ function planOf(config: NodeConfig): string {
     const { voters, cluster } = firstVoterList(dataDir, start.invitation, savedIdentity?.cluster ?? null);
     const addresses = voters.map(({ addr }) => addr).join(', ');
     return savedIdentity?.cluster
-      ? `node ${savedIdentity.node} continues in the cluster ${cluster} as an invited learner; it dials ${addresses}`
-      : `this node joins the cluster ${cluster} as an invited learner; it dials ${addresses}`;
+      ? `node ${savedIdentity.node} continues in the cluster ${cluster} as an invited learner; it connects to the voters at ${addresses}`
+      : `this node joins the cluster ${cluster} as an invited learner; it connects to the voters at ${addresses}`;
   }
   const identity = savedIdentity ?? { node: id, instance: '', cluster: null };
   refuseOtherNode(identity, config);
@@ -81,7 +81,7 @@ function planOf(config: NodeConfig): string {
   const plan = describeStart(identity, founders !== null);
   if (identity.cluster !== null) return `${plan}, ${identity.cluster}`;
   if (founders !== null) return `${plan}; ${foundingText(founders, identity, config)}`;
-  return start.type === 'join' ? `${plan}; it asks ${start.members.join(' and ')}` : plan;
+  return start.type === 'join' ? `${plan}; it sends a join request to ${start.members.join(' and ')}` : plan;
 }
 
 function foundingText(

@@ -73,7 +73,7 @@ export class LearnerMembership {
     const { reason } = this.#refusal;
     if (reason === null) return;
     logger.warn(
-      `the cluster refused this node before its restart, so it serves nothing until it is admitted: ${reason}`,
+      `the cluster refused this node before the node restarted, so the node serves nothing until it is admitted: ${reason}`,
     );
     node.peerEvents.refusal(reason);
   }
@@ -142,7 +142,7 @@ export class LearnerMembership {
     if (returnLimit === null) return;
     logger.warn(
       `leave_on_stop: ${returnLimit}; ` +
-        'a later start needs a new invitation. Without leave_on_stop, the node stays a member when it stops',
+        'to rejoin after that, the node needs a new invitation. Without leave_on_stop, the node stays a member when it stops',
     );
   }
 
@@ -168,7 +168,7 @@ export class LearnerMembership {
     }
     this.#setRefusal(reason);
     if (this.#loggedRefusal !== reason)
-      logger.error(`the cluster refuses this node, so it serves nothing: ${reason}`);
+      logger.error(`the cluster refuses this node, so the node serves nothing: ${reason}`);
     this.#loggedRefusal = reason;
     node.peerEvents.refusal(reason);
   }

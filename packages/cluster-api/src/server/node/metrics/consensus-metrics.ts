@@ -62,7 +62,7 @@ export class ConsensusMetrics extends MetricRegistry {
   );
   readonly comparisons = this.counter(
     'metad_comparisons_total',
-    'Consistency checks of the data of all nodes, by result: equal, alone, outvoted, disputed, incomplete.',
+    'Consistency checks of the data of all nodes, by result: equal, alone (only one copy was checked), outvoted (a node has incorrect data), disputed (the correct copy is unknown) or incomplete.',
     ['result'],
   );
   readonly comparisonSeconds = this.gauge(
