@@ -257,7 +257,7 @@ async function showStatus(port: Port, print: Print): Promise<void> {
   const members = await Promise.all(
     Object.entries(nodes).map(([id, { addr }]) => readMember(port, { id: Number(id), addr }, asked)),
   );
-  if (members.length === 0) throw new CommandError(`${originOf(port)} waits to be added to a cluster`);
+  if (members.length === 0) throw new CommandError(`${originOf(port)} is waiting to be added to a cluster`);
   const [leader] = members
     .flatMap((member) => (member.type === 'up' && member.metrics.state === 'Leader' ? [member.metrics] : []))
     .sort((a, b) => b.current_term - a.current_term);
@@ -285,7 +285,7 @@ function rowOf(member: Member, voters: readonly number[], lastIndex: number | nu
   const { state, last_applied, feature_level: level, max_feature_level: max } = member.metrics;
   const applied = last_applied?.index ?? 0;
   const lag = lastIndex === null ? '-' : Math.max(0, lastIndex - applied);
-  const levels = max > level ? `${level}, lets it rise to ${max}` : level;
+  const levels = max > level ? `${level}, allows up to ${max}` : level;
   return [id, addr, state.toLowerCase(), member.version, applied, lag, levels].map(String);
 }
 

@@ -99,7 +99,7 @@ function describeConfirmation(voters: readonly number[]): string {
   if (voters.length > 1)
     return `Its data was confirmed by nodes ${voters.slice(0, -1).join(', ')} and ${voters.at(-1)}.`;
   return voters.length === 1
-    ? `It is from a single voter, node ${voters[0]}: if that node had an incorrect value, the backup has it too.`
+    ? `Its data is from a single voter, node ${voters[0]}: if that node had an incorrect value, the backup has it too.`
     : 'Its data is unconfirmed: if the source node had an incorrect value, the backup has it too.';
 }
 
@@ -132,7 +132,9 @@ function verifyDirectory(path: string, print: Print) {
   const { identity, initial, version, featureLevel, digest, snapshot, stateFile } = readDirectory(path);
   const membership = initial.memberships.at(-1)?.membership;
   const content = readContent(stateFile);
-  print(`${path} is intact: the data directory of ${identity ? `node ${identity.node}` : 'no node yet'}`);
+  print(
+    `${path} is intact: the data directory of ${identity ? `node ${identity.node}` : 'a node that has no ID yet'}`,
+  );
   print(
     table([
       ['version', String(version)],

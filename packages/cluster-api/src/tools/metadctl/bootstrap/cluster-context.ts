@@ -29,7 +29,7 @@ export class ClusterContext {
     if (existing === undefined || this.#isOwn(existing)) return;
     const same =
       existing.token_file &&
-      `For the cluster of that context, use the keys in ${dirname(existing.token_file)}. `;
+      `To work on that context's cluster, use the keys in ${dirname(existing.token_file)}. `;
     throw conflict(
       `the context ${this.name} exists, and does not use the keys in ${keys.path}. ${same ?? ''}` +
         'For another cluster, choose a name with --context',

@@ -52,7 +52,7 @@ export async function planCluster(addresses: readonly string[], sources: Sources
   if (unknown.length > 0 || nodes.length < known.length)
     throw conflict(
       `${keys.path} is for a cluster of ${known.map(({ address }) => address).join(' ')}; specify exactly these addresses. ` +
-        'If no machine has been set up yet, you may remove this directory and its context, and begin again',
+        'If no machine has been set up yet, you can instead remove this directory and its metadctl context, and begin again',
     );
   context.refuseKnownMachines(nodes);
   return plan;

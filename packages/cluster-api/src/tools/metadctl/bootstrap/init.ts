@@ -148,7 +148,7 @@ async function startNodes({ record, nodes }: Plan, job: Job): Promise<boolean> {
     for (const node of nodes) files.set(node, await keys.makeNodeFile(node, record, job.choices.listen));
     for (const [node, file] of files) await installer?.check(node, file);
   });
-  if (hasNewFiles) options.print(`wrote the keys and a file for each node to ${keys.shown()}`);
+  if (hasNewFiles) options.print(`wrote the keys and a setup file for each node to ${keys.shown()}`);
   if (context.endpoints.length === 0) {
     await context.include(record.nodes);
     options.print(`metadctl now uses the context ${context.name}`);

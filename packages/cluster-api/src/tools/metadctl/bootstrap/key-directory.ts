@@ -248,7 +248,7 @@ export class KeyDirectory {
     }
     if (namesHost(certificate, address)) return;
     throw conflict(
-      `${join(this.path, name)} is not for ${address}; to replace it, run ` +
+      `${join(this.path, name)} is not valid for ${address}; to replace it, run ` +
         `metadctl cert node --dir ${this.path} --id ${id} --address ${address} --force`,
     );
   }

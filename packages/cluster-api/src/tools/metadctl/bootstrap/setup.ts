@@ -52,7 +52,7 @@ export async function setup(
   await expectPackage(signal);
   await withLock(SETTINGS_DIR, signal, async () => {
     await checkMachine(file, signal, path === '-' ? NAME_OF_STDIN : path);
-    if (isDryRun) options.print('this machine can become the node; nothing was changed');
+    if (isDryRun) options.print('this machine can be set up from the setup file; nothing was changed');
     else await installNode(file, signal, options.print);
   });
 }

@@ -75,7 +75,8 @@ export async function checkMachine(file: NodeFile, signal: AbortSignal, name: st
     const fault = address && (await findListenFault(address));
     if (!address || !fault) continue;
     // `init` looks for the nodes at the addresses and ports that it has written, so these two must stay.
-    const forNewNode = port === 'listen' ? `give init or setup another port, as in --listen :8080` : null;
+    const forNewNode =
+      port === 'listen' ? `pass another port to metadctl init or setup, as in --listen :8080` : null;
     const change = present === null ? forNewNode : `set "${port}" in ${SETTINGS_FILE}`;
     throw new CommandError(`the node can't listen on ${formatAddress(address)}: ${explain(fault, change)}`);
   }
@@ -191,7 +192,7 @@ async function checkSettings(path: string, signal: AbortSignal): Promise<void> {
   const asMetad = ['runuser', '-u', 'metad', '--'] as const;
   await runOrFail([...asMetad, 'metad', '--config', path, '--check'], {
     signal,
-    failure: 'the node would not start',
+    failure: 'the node would not start with these settings',
   });
 }
 

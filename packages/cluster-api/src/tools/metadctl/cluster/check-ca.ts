@@ -49,7 +49,7 @@ export function checkCaCommand(options: ProgramOptions): Command {
         });
         if (failed.length > 0)
           throw new CommandError(
-            `${failed.length} of ${plural(gateways.length, 'gateway')} may not trust the CA; do not continue the CA rotation`,
+            `${failed.length} of ${plural(gateways.length, 'gateway')} might not trust the CA; do not continue the CA rotation`,
           );
       });
     });

@@ -66,7 +66,9 @@ function noteOn(node: Compared, { isFromVoter }: Checked): string {
   const { verdict, hash, damage, role, isVoter, isConnected, unconfirmed_copy_of: source } = node;
   if (verdict !== 'absent') {
     if (hash === null) return 'SQLite reports its state database as corrupt';
-    return source === null || verdict === 'agrees' ? '' : `an unconfirmed copy of node ${source}`;
+    return source === null || verdict === 'agrees'
+      ? ''
+      : `its data was copied from node ${source}, and is not confirmed yet`;
   }
   if (role === 'quarantined') return 'excluded from the cluster until it is rebuilt';
   if (damage !== null) return printable(damage);
@@ -111,7 +113,7 @@ export function conclude(checked: Checked): Conclusion {
     verdict === 'outvoted' || (verdict === 'absent' && damage !== null);
   if (nodes.filter(isTrusted).some(differs))
     return {
-      text: `${text}. A node that differs stops serving; metadctl check health shows its repair`,
+      text: `${text}. A node whose data differs stops serving; to follow its repair, run metadctl check health`,
       exitCode: EXIT.failed,
     };
   return { text, exitCode: result === 'incomplete' || absent.some(isTrusted) ? EXIT.unavailable : EXIT.done };

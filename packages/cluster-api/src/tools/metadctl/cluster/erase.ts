@@ -118,11 +118,11 @@ const MAX_NAMED = 10;
 function describe({ path, versions }: ErasePreview, hidden: readonly string[]): string {
   const count = versions === 1 ? '1 version has' : `${versions} versions have`;
   const old = `${count} old values at ${printable(path)}. After an erase, those changes can no longer be undone.`;
-  return hidden.length === 0 ? old : `${old}\nIt also removes ${listOf(hidden)}.`;
+  return hidden.length === 0 ? old : `${old}\nThe erase also removes ${listOf(hidden)}.`;
 }
 
 function describeRemainingHidden(hidden: readonly string[] | null): string | null {
-  const advice = `delete the whole branch first, or erase again at feature level ${ERASES_HIDDEN_LEVEL}`;
+  const advice = `delete the path with all its children first, or erase again once the cluster has feature level ${ERASES_HIDDEN_LEVEL}`;
   if (hidden === null)
     return `hidden values (values at a path that also has children) are not erased, and this node can't list them; ${advice}`;
   return hidden.length === 0 ? null : `the erase leaves ${listOf(hidden)}; ${advice}`;

@@ -62,7 +62,7 @@ export class MemberChanges {
     refuseInvited(
       view.asked,
       id,
-      `node ${id} is an invited learner, which can't vote; start a node with --standby, and run metadctl member add`,
+      `node ${id} is an invited learner, which can't vote; to add a voter, start a node with --standby, and run metadctl member add`,
     );
     const { isVoter } = expectMember(view, id);
     if (!isVoter) {
@@ -162,7 +162,9 @@ export class MemberChanges {
     try {
       await this.#session.client.cluster.addLearner(id, address);
     } catch (error) {
-      this.#say(`node ${id} has left the cluster; run metadctl member add ${id} ${address} --learner`);
+      this.#say(
+        `node ${id} was removed from the cluster, but adding it back failed; run metadctl member add ${id} ${address} --learner`,
+      );
       throw error;
     }
   }

@@ -39,7 +39,7 @@ export async function readStartingCluster({
       patienceMs: START_PATIENCE_MS,
       giveUp: (obstacle) =>
         new CommandError(
-          `no reachable node belongs to a cluster, after ${START_PATIENCE_MS / 1000} s of ${obstacle}; start a member`,
+          `no reachable node belongs to a cluster, after ${START_PATIENCE_MS / 1000} s of ${obstacle}; start a node that is a member of the cluster`,
           EXIT.unavailable,
         ),
     },

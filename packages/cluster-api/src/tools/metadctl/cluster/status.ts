@@ -108,7 +108,7 @@ function withStandbys(find: FindWaitReason): FindWaitReason {
 
 function standbyFault(id: number): Fault {
   return {
-    fault: 'it is in --endpoints, but has no cluster',
+    fault: 'it is in --endpoints, but has not joined a cluster',
     remedy: `run metadctl member add ${id} ADDRESS, or leave it out of --endpoints`,
   };
 }

@@ -49,7 +49,9 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
         print(`node ${next} leads`);
         // The transfer has succeeded, so a failure to read the members must not fail the command.
         const view = await readCluster(client.cluster, { signal }).catch((error: unknown) => {
-          warn(`could not check whether node ${next} is slow: ${reasonOf(error)}`);
+          warn(
+            `the transfer succeeded, but metadctl could not check whether node ${next} is slow: ${reasonOf(error)}`,
+          );
           return null;
         });
         const leader = view?.members.find((member) => member.id === next);

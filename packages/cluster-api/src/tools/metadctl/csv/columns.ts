@@ -219,7 +219,7 @@ class ColumnChooser {
     const filled = meta.filter((at) => this.#rows.some((row) => textAt(row, at) !== ''));
     for (const [key, columns] of Map.groupBy(new Set(filled), (at) => metaKeyOf(this.#headings[at] ?? ''))) {
       if (columns.length > 1)
-        this.#fail(`${this.#list(columns)} would set the same key of meta-data; rename one`);
+        this.#fail(`the columns ${this.#list(columns)} would set the same key of meta-data; rename one`);
       try {
         parseMetaKey(key);
       } catch (error) {
@@ -274,7 +274,7 @@ class ColumnChooser {
     const [first = nameOrGuestColumn ?? this.#onlyNameHeading()] = candidates;
     if (candidates.every((other) => this.#isSameMachine(first, other))) return first;
     return this.#fail(
-      `${this.#list(candidates)} could each contain the host names; choose one with --name-column HEADING`,
+      `the columns ${this.#list(candidates)} could each contain the host names; choose one with --name-column HEADING`,
     );
   }
 
@@ -334,7 +334,7 @@ class ColumnChooser {
     const [first = 0, ...others] = general;
     if (others.some((at) => this.#hasOtherAddresses(at, [first]) || this.#hasOtherAddresses(first, [at])))
       this.#fail(
-        `${this.#list(general)} have different addresses; choose one or several with --address-column HEADING`,
+        `the columns ${this.#list(general)} have different addresses; choose one or several with --address-column HEADING`,
       );
     return usable;
   }

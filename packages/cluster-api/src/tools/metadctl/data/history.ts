@@ -198,7 +198,7 @@ function describeUndo(version: number, entry: FoundEntry | null, changes: string
   if (entry === null) return `This credential is not allowed to read the changes of version ${version}.`;
   const body =
     changes === null ? `too many values to list${describeChangedBranches(entry)}` : changes || 'nothing';
-  const limit = entry.partial ? ', as far as this credential can read' : '';
+  const limit = entry.partial ? ' the following (only what your credential can read is shown)' : '';
   return `${headOf(entry)}\nUndoing it changes${limit}:\n${indent(body)}`;
 }
 

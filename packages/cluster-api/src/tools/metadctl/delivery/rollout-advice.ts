@@ -98,9 +98,9 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
 }
 
 function adviceOnUnreachable({ node, awaySince }: UnresponsiveNode, { active }: GateFlags): string {
-  const remedy = `start or repair it, or run metadctl member remove ${node} and use --active TIME`;
+  const remedy = `start or repair the node, or run metadctl member remove ${node} and use --active TIME`;
   if (awaySince === undefined)
-    return `Node ${node} did not respond, and may have served some of the unknown hosts: ${remedy}.`;
+    return `Node ${node} did not respond, and may have served some of the hosts in the state unknown; ${remedy}.`;
   const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;
   const shorter =
     active === undefined || active >= awayMs ? 'with an --active duration shorter than that' : 'again';

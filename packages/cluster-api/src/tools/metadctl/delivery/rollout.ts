@@ -144,7 +144,7 @@ async function warnOfGateways(session: ManageSession): Promise<void> {
   const names =
     lost.slice(0, MAX_NAMED_GATEWAYS).join(', ') + (lost.length > MAX_NAMED_GATEWAYS ? ', …' : '');
   session.warn(
-    `hosts behind ${plural(lost.length, 'gateway')} may be unable to reach the cluster, so they may be reported as idle without having received this version: ${names}; see metadctl gateway list`,
+    `hosts behind ${plural(lost.length, 'gateway')} may be unable to reach the cluster, so they can appear as idle without having received this version. Affected gateways: ${names}; see metadctl gateway list`,
   );
 }
 
@@ -161,8 +161,8 @@ function failureOf(rollout: GateResult, flags: RolloutFlags): string {
   const remaining = `${unapplied}${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
   if (applied < minApplied)
     return flags.wait
-      ? `version ${version} is applied on ${plural(applied, 'host')} after ${formatMs(flags.timeout)}, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`
-      : `version ${version} is applied on ${plural(applied, 'host')} so far, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
+      ? `version ${version} is applied on ${plural(applied, 'host')} after ${formatMs(flags.timeout)}, but --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`
+      : `version ${version} is applied on ${plural(applied, 'host')} so far, but --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
   if (flags.wait)
     return flags.applied
       ? `version ${version} is not applied after ${formatMs(flags.timeout)}: ${remaining}`

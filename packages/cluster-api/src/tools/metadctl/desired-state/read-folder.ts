@@ -89,7 +89,8 @@ function addBootFiles(
     const [profile, where] = [profileNameOf(owner), join(folder, bootFolderOf(owner))];
     const kind = profile === null ? 'host' : 'profile';
     const item = desired[`${kind}s`].get(profile ?? owner);
-    if (item === undefined) throw new FileError(`${where}: the files define no such ${kind}`);
+    if (item === undefined)
+      throw new FileError(`${where}: these boot files are for a ${kind} that no file defines`);
     if (item.cloudInit?.size)
       throw new FileError(
         `${where}: the ${kind} also has cloudInit in its definition; remove either that key or this folder`,

@@ -390,7 +390,7 @@ class RowReader {
     if (sameId !== null)
       this.#fail(
         line,
-        `the meta-data of ${source} gives ${name} the instance-id of ${sameId}; remove the instance-id line from that file`,
+        `the meta-data of ${source} gives ${name} the same instance-id as ${sameId}; remove the instance-id line from that file`,
       );
     const sameName = otherUserOf('name', hostNameIn(content));
     if (sameName !== null)

@@ -80,7 +80,7 @@ export class RowSettingsReader {
     this.networks.set(network, first);
     if (first.written !== written)
       throw new InvalidArgumentError(
-        `It would get the same network name, ${network}, as ${JSON.stringify(first.written)} in ${first.where}; rename one.`,
+        `This value would get the same network name, ${network}, as ${JSON.stringify(first.written)} in ${first.where}; rename one.`,
       );
   }
 

@@ -40,7 +40,7 @@ export function readDocument(file: string, { raw, format }: FormatFlags = {}): P
   if (text.startsWith('#!')) return asParsed(withoutLastBreak(text), name);
   if (BOOT_FILE.test(text))
     throw new FileError(
-      `${name}:1: this is a file for cloud-init; ${RAW}, or --format yaml to store each YAML key separately`,
+      `${name}:1: this is a file for cloud-init; ${RAW}; to store each YAML key separately, add --format yaml`,
     );
   if (/\.[ct]sv$/i.test(file))
     throw new FileError(`${name} is a table; to add hosts, run metadctl apply ${name}; ${RAW}`);
