@@ -157,7 +157,8 @@ async function collect(incoming: http.IncomingMessage, maxBytes: number): Promis
   let bytes = 0;
   for await (const chunk of incoming) {
     bytes += chunk.length;
-    if (bytes > maxBytes) throw new ExchangeError(`it is larger than maxResponseBytes (${maxBytes})`);
+    if (bytes > maxBytes)
+      throw new ExchangeError(`the response is larger than maxResponseBytes (${maxBytes})`);
     chunks.push(chunk);
   }
   const whole = Buffer.concat(chunks);

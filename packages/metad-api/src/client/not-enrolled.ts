@@ -64,7 +64,7 @@ const WORDS = {
   ],
   networkFull: ({ limit, network }) => [
     `the network has reached its limit of ${limit} enrolled hosts`,
-    `run metadctl host prune, or metadctl network set ${network} --enroll-limit N`,
+    `run metadctl host prune, or raise the limit with metadctl network set ${network} --enroll-limit N`,
   ],
   notAsked: ({ nic }) => [
     'the VM has not requested boot files, or its host record was removed afterwards',

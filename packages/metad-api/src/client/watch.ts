@@ -360,6 +360,8 @@ function classify(
     return classifyState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
   const version = versionOf(result);
   return version === null || version < minVersion
-    ? unusable('returned status 304, but does not have the version that the request specified')
+    ? unusable(
+        'may have outdated data: it returned status 304 (Not Modified) with no version, or with an older version than the watch requires',
+      )
     : done({ unchanged: true, version });
 }

@@ -62,7 +62,7 @@ export function* bootWarningsByFile(files: Files, owner: Owner = NO_HOST): Steps
       );
     if (owner === 'profile' && /^(?:user|vendor)-data$/.test(name) && unpackedText(bytes)?.trim() === '')
       found.push(
-        `the file is empty, so new VMs get no ${name} from this profile, nor from earlier profiles unless merge is on; if that is a mistake, write the intended file`,
+        `the file is empty, so new VMs get no ${name} from this profile. Unless merge is on, the empty file also overrides the ${name} of earlier profiles; if that is a mistake, write the intended file`,
       );
     for (const text of check(bytes, files)) {
       if (text !== null) found.push(text);
@@ -90,7 +90,7 @@ function findHostnameFault(metaData: Buffer | undefined, host: string): string |
   const given = textOf(fields.get('local-hostname')) ?? textOf(fields.get('hostname'));
   if (!/^.{65}|[^.]{64}/s.test(given ?? host)) return null;
   const subject = given === undefined ? 'the name of the host is' : 'the host name in this file is';
-  return `${subject} too long for a guest: Linux allows 64 characters, and DNS 63 between dots; set a shorter local-hostname`;
+  return `${subject} too long for a guest: Linux allows 64 characters, and DNS allows 63 per label; set a shorter local-hostname`;
 }
 
 function hasStaticAddress(name: string, bytes: Buffer): boolean {

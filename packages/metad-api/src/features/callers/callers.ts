@@ -54,7 +54,10 @@ export class Callers extends AddressCallers {
   }
 
   setNeutronSecrets(secrets: readonly string[]): void {
-    if (secrets.includes('')) throw new RangeError('neutronSecrets: anybody can sign with an empty secret');
+    if (secrets.includes(''))
+      throw new RangeError(
+        'neutronSecrets: an empty secret is not allowed, because anybody could sign requests with it',
+      );
     this.#secrets = secrets;
   }
 

@@ -89,7 +89,9 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
     if (!isStale && !isStopping && !isSlow) return respond(c, CURRENT);
     const reasons = [
       ...(isStale ? ['this node is stale'] : []),
-      ...(isSlow ? [`this node is slow: its read barriers take ${barrierMs} ms`] : []),
+      ...(isSlow
+        ? [`this node is slow: it needs ${barrierMs} ms to confirm that its data is up to date`]
+        : []),
       ...reasonsAgainst(replica),
     ];
     return respond(c, jsonAnswer({ status: 'notCurrent', reasons }, 503));

@@ -72,7 +72,7 @@ function valueOfOption(option: string, field: Field): string | number | boolean 
     return /^\d+m?s$/.test(textOf(field.value) ?? '')
       ? field.findings.gap(
           field.key,
-          'omitted from the OpenStack network data, which needs milliseconds without a unit',
+          'this bond option is omitted from the OpenStack network data, because its value has a unit; write a plain number of milliseconds',
         )
       : field.text();
   }

@@ -25,7 +25,7 @@ interface LinkAddress {
 }
 
 const NEEDS_STATIC =
-  'with the OpenStack data source, cloud-init with netplan and cloudbase-init ignore this setting unless the link has a static address';
+  'with the OpenStack data source, cloud-init (with netplan) and cloudbase-init ignore this setting unless the link has a static address';
 
 /** Translates the addresses of a link, with its routes and name servers. */
 export function novaNetworks(link: Link, findings: Findings): object[] {
@@ -138,7 +138,7 @@ function checkAdvertisements(
   if (acceptsUnderOpenStack === false && acceptsRa !== false)
     findings.gap(
       key,
-      'with the OpenStack data source, this link\'s static IPv6 address turns router advertisements off; add "accept-ra: false" if you want that',
+      'with the OpenStack data source, this link\'s static IPv6 address turns router advertisements off; if that is intended, add "accept-ra: false" to silence this warning',
     );
   else if (acceptsRa !== undefined && acceptsUnderOpenStack !== acceptsRa)
     findings.gap([...key, 'accept-ra']);

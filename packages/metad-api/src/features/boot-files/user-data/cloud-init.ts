@@ -76,7 +76,7 @@ function findConfigFault(text: string): string | null {
     if (value.has('machine') && value.get('version') === 'v1alpha1')
       return 'starts with #cloud-config, so Talos ignores it';
     if (valueAt(value, 'network', 'version') !== undefined)
-      return 'has the key network, which cloud-init ignores here; move these settings to network-config';
+      return 'has the key "network", which cloud-init ignores here; move these settings to network-config';
     const keys = value.get('ssh_authorized_keys');
     if (isList(keys) && keys.some((key) => !textOf(key)))
       return 'has an entry without a key in ssh_authorized_keys';

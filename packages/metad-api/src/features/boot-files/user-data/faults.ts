@@ -74,7 +74,7 @@ function* multipartFaults(content: Buffer): Iterable<string | null> {
     if (part.type === 'text/part-handler') return;
     if (part.filename === undefined || !/shellscript|boothook/.test(part.type)) continue;
     if (scripts.has(`${part.type} ${part.filename}`))
-      yield `part ${number} has the filename of an earlier script, and replaces it`;
+      yield `part ${number} has the filename of an earlier script, and replaces it; give each script its own filename`;
     scripts.add(`${part.type} ${part.filename}`);
   }
 }

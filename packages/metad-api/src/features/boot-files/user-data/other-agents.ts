@@ -24,7 +24,7 @@ export function findWindowsFault(text: string): string | null | undefined {
     return 'must start with exactly #ps1, #ps1_sysnative, #ps1_x86 or "rem cmd", without a byte order mark, or cloudbase-init ignores it';
   return tag === tag.toLowerCase() && text.includes(`</${tag}>`)
     ? null
-    : 'needs an opening and a closing tag in lower case, or cloudbase-init ignores it';
+    : 'needs an opening and a closing tag in lower case, such as <powershell> and </powershell>, or cloudbase-init ignores it';
 }
 
 /** cloudbase-init finds these tags anywhere in a file that has no other format, as after `<persist>`. */
@@ -41,7 +41,8 @@ export function findOtherAgentsFault(text: string): string | null | undefined {
   if (/^\s*\{.*"ignition"/s.test(head)) return findJsonFault(text, 'Ignition stops the boot');
   if (head.startsWith(`${SYSTEMD}\n`))
     return findJsonFault(text.slice(SYSTEMD.length), 'systemd imports no credentials');
-  if (head.startsWith(SYSTEMD)) return `needs LF right after ${SYSTEMD}, or systemd ignores it`;
+  if (head.startsWith(SYSTEMD))
+    return `needs LF (a Unix line ending) right after ${SYSTEMD}, or systemd ignores it`;
   return UNCHECKED.test(head) || BOTTLEROCKET.test(head) ? null : findWindowsFault(text);
 }
 

@@ -146,7 +146,7 @@ function isListable(key: string): boolean {
 export function* ec2Warnings(metaData: YamlMap, locate: Locate): Iterable<string> {
   yield* unlistedIn(new Map([...metaData].filter(([name]) => name !== 'public-keys')), [], locate);
   if (isYamlMap(metaData.get('network')) && !isYamlMap(valueAt(metaData, 'network', 'interfaces', 'macs')))
-    yield `${locate(['network'])}: cloud-init's EC2 source fails unless this key has interfaces.macs; rename it`;
+    yield `${locate(['network'])}: cloud-init's EC2 source fails because this key does not contain interfaces.macs; rename the key`;
   if (metaData.has('placement') && !isYamlMap(metaData.get('placement')))
     yield `${locate(['placement'])}: this key is omitted from the EC2 meta-data, because it must be a map such as {availability-zone: a}`;
 }

@@ -26,7 +26,8 @@ export const HELD_GUEST =
   'no host had this address at the time, and its network holds unregistered guests back';
 
 const NO_BOOT_FILES = 'this host has no boot files';
-const RANGE_WITHOUT_BOOT = 'no host has this address, and a range serves no boot files';
+const RANGE_WITHOUT_BOOT =
+  'no host has this address, and the address range that contains it cannot serve boot files';
 
 /**
  * The requests with which a boot begins. The other paths of EC2 are left out: cloud SDKs request them at any time, and

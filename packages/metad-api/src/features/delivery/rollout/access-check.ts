@@ -52,7 +52,7 @@ export class AccessCheck {
     // A range may serve a guest well. But an agent that had a grant of its own keeps its files.
     const hadOwn = this.#accessAt(read, timeline.version - 1) === 'own';
     return hadOwn
-      ? 'it has lost its host or its mapping, and now gets only the metadata of its address range'
+      ? 'the guest has lost its host record or its mapping, and now gets only the metadata of its address range'
       : null;
   }
 
