@@ -211,11 +211,11 @@ function checkNoLaterState(dataDir: string, log: LogStore): void {
   const what = `log.db refers to the state file ${stateFileName(log.stateGeneration)}, but there is only ${stateFileName(later)}`;
   const ifRestored =
     isNewLog && later === RESTORED_GENERATION
-      ? `if a restore was interrupted, ${restoreAdvice}. Otherwise, `
+      ? `If a restore was interrupted, ${restoreAdvice}. Otherwise, `
       : '';
   throw mismatch(
     dataDir,
-    `${what}: ${ifRestored}log.db was lost or replaced by an older one`,
+    `${what}. ${ifRestored}log.db was lost or replaced by an older one`,
     DAMAGED_LOG_ADVICE,
   );
 }

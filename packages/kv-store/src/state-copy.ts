@@ -62,7 +62,7 @@ export class StateCopy {
     if (this.#cannotCatchUp)
       throw new StoreError(
         'io',
-        'the copy of the state database cannot catch up, because the log was compacted or the state was replaced during the copy',
+        'rewriting the state database into a new file failed, because the node compacted its Raft log or installed a snapshot in the meantime',
       );
     const target = this.#parts.source.applied.index;
     const entries = this.#nextEntries(STEP_BYTES);

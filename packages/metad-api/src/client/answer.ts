@@ -65,7 +65,9 @@ export function unusable<T>(reason: string): AttemptResult<T> {
 
 /** The result for the response of a node that has not yet reached a version which the client has seen. */
 export function tooOld<T>(version: number, minVersion: number): AttemptResult<T> {
-  return unusable(`is behind: it has version ${version}, but the client has seen version ${minVersion}`);
+  return unusable(
+    `the node is behind, at version ${version}, while the client has already seen version ${minVersion}`,
+  );
 }
 
 /** Reads the version of a response; null if it has none. */
@@ -83,7 +85,8 @@ export function isStale(result: NodeAnswer | NoAnswer): boolean {
 /** For the manage client: refuses a response of the metadata port, whose 404 would look like missing data. */
 export function refuseMetadataPort({ headers }: NodeAnswer): AttemptResult<never> | null {
   if (headers['x-metad-port'] !== 'metadata') return null;
-  const message = 'an endpoint is a metadata port; use the manage port of that node (9611 by default)';
+  const message =
+    'one of the configured endpoints is a metadata port; use the manage port of that node (9611 by default)';
   return { type: 'refused', error: new MetadError('invalid', message) };
 }
 
@@ -151,7 +154,7 @@ function messageOf(answer: NodeAnswer): string | null {
   // header may be the page of a proxy.
   if (answer.headers['x-metad-error'] !== undefined)
     return Object(document).err?.code === 404
-      ? 'an endpoint is a cluster port; use the manage port of that node (9611 by default)'
+      ? 'one of the configured endpoints is a cluster port; use the manage port of that node (9611 by default)'
       : answer.text.trim();
   if (typeof document !== 'object' || document === null || !('message' in document)) return null;
   return typeof document.message === 'string' ? document.message : null;

@@ -154,7 +154,7 @@ export class Attempts {
     const reason =
       outcome.health === HEALTH.unresponsive
         ? NO_ANSWER
-        : 'is stale (its data may be out of date), and has not responded';
+        : 'the request was canceled, because a health probe showed that the node is stale and could return old data';
     return { node, result: noAnswer(reason, true) };
   }
 
@@ -233,7 +233,7 @@ function isDenial({ result }: Attempt): boolean {
 
 function doubtedDenial(node: RingNode, unresponsive: readonly RingNode[]): Attempt {
   const origins = unresponsive.map(({ url }) => url.origin).join(', ');
-  const reason = `denied access, but may not know the credential, because the node has lost its data or its contact with the leader; no response from ${origins}`;
+  const reason = `the node denied access, but it may not know the credential, because it has lost its data or its contact with the leader. The denial could not be confirmed: no response from ${origins}`;
   return { node, result: noAnswer(reason, false), isDoubtedDenial: true };
 }
 

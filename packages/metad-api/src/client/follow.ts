@@ -91,7 +91,7 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
     if (outcome.type === 'refused') throw outcome.error;
     if (isIdleClose(attempt)) continue;
     if (lacksRoute(attempt) && olderNodes.add(attempt.node).size === connection.size)
-      throw new MetadError('notFound', 'no node has /v1/changes; upgrade them', { status: 404 });
+      throw new MetadError('notFound', 'no node supports /v1/changes; upgrade the nodes', { status: 404 });
     connection.moveOn(attempt);
     const retryMs = Math.round(connection.pauseMs(failures));
     onFailure?.({ endpoint: attempt.node.url.href, reason: outcome.reason, retryMs });

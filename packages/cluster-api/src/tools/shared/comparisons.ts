@@ -138,7 +138,7 @@ export function findDissent(view: ClusterView): Fault | null {
   const learners = comparison === null ? [] : dissentersOf(comparison, view);
   if (learners.length === 0) return null;
   return {
-    fault: `the data of ${listNodes(learners)} differ from those of the only voter, and either side may be damaged`,
+    fault: `the data of ${listNodes(learners)} differs from the data of the only voter, and either side may be damaged`,
     remedy: DISPUTE_REMEDY,
   };
 }
@@ -166,7 +166,7 @@ function stillOutvoted({ index, nodes }: Comparison): MemberCheck {
     has: ({ id, role, status }) =>
       nodes[id]?.verdict === 'outvoted' && role !== 'quarantined' && (status === null || !isMended(status)),
     describe: ({ nodes: names }) => ({
-      fault: `the data of ${names} differed from those of the majority in the last consistency check`,
+      fault: `the data of ${names} differed from the data of the majority in the last consistency check`,
       remedy: `make sure that ${names} is running and connected to the voters, and run metadctl check data`,
     }),
   };
@@ -199,7 +199,7 @@ const UNCOMPARED: readonly MemberCheck[] = [
   {
     has: ({ isVoter, status }) => isVoter && typeof status?.unconfirmed_copy_of === 'number',
     describe: ({ nodes }) => ({
-      fault: `no consistency check has confirmed the snapshot that ${nodes} has installed, so that data can't be used to decide that another voter is damaged`,
+      fault: `no consistency check has confirmed the snapshot installed on ${nodes}. Until a check confirms it, the cluster can't use this data to identify a damaged voter`,
       remedy: 'run metadctl check data while all voters are running',
     }),
   },

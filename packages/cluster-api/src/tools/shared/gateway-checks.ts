@@ -29,7 +29,7 @@ const PROBLEMS: Readonly<
   silent: {
     label: 'silent',
     remedy: (name) =>
-      `run metad-gateway status on its hypervisor: the gateway may be stopped, may be unable to reach any node, or may have a key that is missing from a restored backup. If it is off on purpose, run metadctl gateway off ${name}`,
+      `run metad-gateway status on its hypervisor. Check that the gateway is running, that it can reach a node, and that its key was not lost in a restore of the cluster. If the gateway is off on purpose, run metadctl gateway off ${name}`,
   },
   unguarded: {
     label: 'no guard',
@@ -67,7 +67,7 @@ const PROBLEMS: Readonly<
   restore: {
     label: 'waits after a restore',
     remedy: (name) =>
-      `see the differences in metadctl gateway show ${name}, and repeat the assignment changes that the restore has lost (use --force if a VLAN has moved to another network). To preview discarding those changes instead, run metadctl gateway assign ${name} --accept --dry-run`,
+      `see the differences in metadctl gateway show ${name}, and repeat the assignment changes that were lost in the restore. Add --force if a VLAN has moved to another network. To preview discarding the lost changes instead, run metadctl gateway assign ${name} --accept --dry-run`,
   },
   assignment: {
     label: 'refused assignment',

@@ -46,7 +46,7 @@ const CAUSES: Readonly<
       "install a new configuration file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows the gateway's address",
   },
   noAccess: {
-    reason: 'their mappings and rules do not allow what they read',
+    reason: 'their mappings and rules do not allow the paths that they request',
     remedy: () => `find the change with metadctl history, and undo it. ${SEE_REQUESTS}`,
   },
   noBootFiles: {

@@ -88,8 +88,8 @@ export function findingOf(test: string, found: Fault | null): Finding {
 export function findNonMemberFault({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
   if (left_behind)
     return {
-      fault: `node ${id} is left over from an earlier cluster: its voters now belong to a different cluster, for example after a restore`,
-      remedy: `start node ${id} with --standby (instead of initial_cluster) and a new, empty data directory (keep the old one), and run metadctl member add ${id} ADDRESS with a voter in --endpoints`,
+      fault: `node ${id} is left over from an earlier cluster: the nodes that it knows as voters now belong to a different cluster, for example after a restore`,
+      remedy: `start node ${id} with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then run metadctl member add ${id} ADDRESS against a voter of the new cluster`,
     };
   if (!removed) return null;
   return {
@@ -216,8 +216,8 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
     [...foreignNodes].map(([id, host]) => ({
       fault: `node ${id} on ${host} belongs to another cluster, but tries to connect to nodes of this cluster as its peers`,
       remedy:
-        `stop node ${id} if it is left over from before a restore. To add it to this cluster, start it with --standby (instead of initial_cluster) and a new, empty data directory (keep the old one), and ` +
-        `run metadctl member add ${id} ADDRESS. If its cluster is still in use, correct the addresses of the members there`,
+        `stop node ${id} if it is left over from before a restore. To add it to this cluster, start it with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then ` +
+        `run metadctl member add ${id} ADDRESS. If the other cluster is still in use, correct the member addresses in that cluster instead`,
     })),
   );
 }

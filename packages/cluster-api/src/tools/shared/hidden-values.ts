@@ -103,7 +103,7 @@ function emptiedBranches(removed: ReadonlySet<string>, paths: readonly string[])
 }
 
 function comesBackWarning(path: string): string {
-  return `${printable(path)} has a value that is hidden by the values below it, and this credential may not remove the hidden value; clients can read that value again once all values below the path are deleted`;
+  return `${printable(path)} has a value that is hidden by the values below it, and this credential is not allowed to remove the hidden value. That value will become visible to clients again once all values below the path are deleted`;
 }
 
 /** Returns the nearest of `paths` that is at or above `path`. */

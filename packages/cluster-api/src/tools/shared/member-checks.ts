@@ -93,7 +93,7 @@ const NEEDS_QUORUM = 'A member can be replaced or removed only while the cluster
 
 function rebuildRemedy(affected: AffectedMembers): string {
   const { nodes, id, address, learner } = affected;
-  const steps = `start ${nodes} with --standby (instead of initial_cluster) and a new, empty data directory (keep the old one), and run metadctl member replace ${id} ${id} ${address}${learner}`;
+  const steps = `start ${nodes} with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then run metadctl member replace ${id} ${id} ${address}${learner}`;
   const remedy = replaceRemedy(affected, steps);
   return affected.hasQuorum ? remedy : `${remedy}. ${NEEDS_QUORUM}`;
 }

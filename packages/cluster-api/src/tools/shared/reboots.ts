@@ -2,7 +2,8 @@ import type { HostVm } from '@metad/metad-api/client';
 
 /** Says whether the guest of a host can reboot without the cluster. `vm` is absent if no gateway reports one. */
 export function describeReboot(vm: HostVm | undefined): string {
-  if (vm === undefined) return 'unknown: its VM is stopped, or its gateway or this node does not report it';
+  if (vm === undefined)
+    return "unknown: the host's VM is stopped, or is not reported by its gateway or by this node";
   if (vm.reboot === 'safe')
     return 'safe: after one boot with this instance id, cloud-init does not need the cluster for a reboot';
   return `${vm.reboot === 'at-risk' ? 'at risk' : 'unknown'}: ${vm.cause}`;
@@ -22,4 +23,4 @@ export function describeDrive(vm: Pick<HostVm, 'drive'> | undefined): string {
 
 /** The consequence for a VM at risk. It is followed by the remedy. */
 export const REBOOT_RISK =
-  'if this VM runs cloud-init and reboots during an outage, it hangs or gets new SSH host keys';
+  'if this VM runs cloud-init and reboots while the metad cluster is unavailable, the VM hangs or gets new SSH host keys';

@@ -18,7 +18,8 @@ const CAUSES = {
     remedy: (id: number) => `check the network of node ${id} for packet loss and saturated links`,
   },
   process: {
-    fault: (id: number, ms: number) => `node ${id} has a slow process: pauses add ${ms} ms`,
+    fault: (id: number, ms: number) =>
+      `node ${id} has a slow process: pauses of the process add ${ms} ms of latency`,
     remedy: (id: number) => `check the machine of node ${id} for CPU limits, steal time and swapping`,
   },
 };

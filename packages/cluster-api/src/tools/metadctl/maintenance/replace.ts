@@ -63,6 +63,6 @@ export async function replace(
   if (present === undefined) cluster.print(OWN_SETTINGS_ADVICE);
   if (!isSame)
     cluster.print(
-      `If ${old.address} still runs, stop it. Update the node address in Prometheus, and in gateways that use fixed_nodes.`,
+      `If the old node at ${old.address} still runs, stop it. Update the node address in Prometheus, and in gateways that use fixed_nodes.`,
     );
 }

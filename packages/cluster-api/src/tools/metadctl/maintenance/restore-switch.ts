@@ -113,7 +113,7 @@ export async function finishRestore(
     const { address } = learner;
     const setUp = async () => {
       if (!expectNode(machines, address, { certifies: true }).isLearner)
-        throw conflict('the node on that machine is not a learner');
+        throw conflict(`the node at ${address} is not a learner`);
       await setUpLearner(learner, machines.at(address), cluster);
     };
     await cluster.attempt(
@@ -131,7 +131,7 @@ export async function finishRestore(
   );
   await cluster.save({ restore });
   cluster.print(
-    `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and create new tokens for people and for Prometheus.`,
+    `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your off-site storage again, and create new tokens for people and for Prometheus.`,
   );
   if (schedule !== null && !isScheduled) throw new CommandError(`the cluster is restored, but ${advice}`);
 }

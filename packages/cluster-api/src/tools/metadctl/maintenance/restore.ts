@@ -131,9 +131,7 @@ async function agreesTo(
 }
 
 async function resume(plan: RestorePlan, machines: Machines, job: Job): Promise<boolean> {
-  job.cluster.print(
-    'continuing the restore with the backup that it began with, even if there is a newer one',
-  );
+  job.cluster.print('continuing the unfinished restore from the same backup, even if a newer backup exists');
   if (!(await agreesTo(plan, machines, job))) return false;
   const steps = await prepareVoters(machines, job);
   await noteProgress({ accepted: [...job.accepted] }, job.cluster);

@@ -63,7 +63,8 @@ export class Machines implements Survey {
   /** For a node that a plan has found. */
   at(address: string): InstalledNode {
     const node = this.installed.get(address);
-    if (node === undefined) throw new CommandError(`${address} has no node; run this command again`);
+    if (node === undefined)
+      throw new CommandError(`no installed metad node was found at ${address}; run this command again`);
     return node;
   }
 

@@ -63,7 +63,7 @@ export async function upgrade(
       await machine.usePackage(bytes, 'install');
     }
     await machine.run(START);
-    const obstacle = `node ${node.id} is not healthy with ${release}`;
+    const obstacle = `node ${node.id} is not yet healthy on release ${release}`;
     if (node.isLearner) await waitForPort(holder, 'data', cluster);
     else await cluster.waitFor((view) => (runs(view, node.id) && isHealthy(view, node.id) ? null : obstacle));
     cluster.print(`${holder.address} runs ${release}`);

@@ -106,7 +106,7 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   const warnings = flags.enroll?.length ? await warningsOfNoGateway(name, session) : [];
   if (profiles.length > 0 && !configures)
     warnings.push(
-      `these profiles have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
+      `the profiles in --enroll have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
     );
   // Any name is accepted, so the result must reveal a typo.
   const isNew = before === null && name !== DEFAULT_NETWORK;

@@ -113,10 +113,10 @@ function addScope(written: string, earlier: CredentialScopes = {}): CredentialSc
 
 function describeCreated(created: ManagedCredential & { readonly token?: string }): string {
   const { name, token, expires } = created;
-  const end = expires === null ? 'It never expires' : `It expires at ${shortTime(expires)}`;
+  const end = expires === null ? 'never expires' : `expires at ${shortTime(expires)}`;
   return token === undefined
-    ? `client certificates with the name ${name} are accepted now. ${end}.`
-    : `${token}\n\nThis is the token of ${name}. ${end}. Save it now: it is never shown again.`;
+    ? `client certificates with the name ${name} are accepted now. This authorization ${end}.`
+    : `${token}\n\nThis is the token of ${name}. It ${end}. Save it now: it is never shown again.`;
 }
 
 const HEADINGS = ['NAME', 'TYPE', 'CREATED', 'EXPIRES', 'SCOPES'];

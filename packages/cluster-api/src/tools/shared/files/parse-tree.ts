@@ -147,7 +147,7 @@ class TreeBuilder {
     MARK.lastIndex = 0;
     for (let marks = 0; text.length > MAX_MARKS && MARK.test(text); marks += 1)
       if (marks === MAX_MARKS)
-        throw new FileError(`${name} has more than 2,000,000 lines, keys and commas; split it`);
+        throw new FileError(`${name} has more than 2,000,000 lines, keys and commas in total; split it`);
     if (startsWithJsonComment(text)) this.#fail(NO_COMMENTS);
     try {
       return eventsOf(text);
