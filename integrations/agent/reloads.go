@@ -13,7 +13,7 @@ import (
 	"metad/integrations/internal/durable"
 )
 
-var errUnknownOutcome = errors.New("the outcome is unknown, because the agent stopped while reload_cmd ran, and no success was recorded; " +
+var errUnknownOutcome = errors.New("the agent stopped while reload_cmd ran, so the outcome is unknown; " +
 	"check the service, and then restart the agent to clear this failure")
 
 // reload is one distinct reload_cmd, with the targets (destination files) that share it. The command runs once, after all their

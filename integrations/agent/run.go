@@ -71,7 +71,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 		return t.failure == nil && (r == nil || (r.failure == nil && !r.isDue) || (!r.isFinal && !a.dueReloads.Has(t.Dest)))
 	})
 	if len(failed) > 0 {
-		return fmt.Errorf("%d of %d files are not applied; the first is %s", len(failed), len(a.targets), failed[0].Dest)
+		return fmt.Errorf("%d of %d files are not applied; the first of them is %s", len(failed), len(a.targets), failed[0].Dest)
 	}
 	if a.loading.failure != nil {
 		return a.loading.failure.err

@@ -21,7 +21,7 @@ const maxReplacements = 10
 
 var (
 	errNoAnswer = keepFileError{errors.New("no node has responded")}
-	errStale    = keepFileError{errors.New("no up-to-date node has responded yet, and the existing file may be newer than the data of a stale node")}
+	errStale    = keepFileError{errors.New("the existing file is kept, because only stale nodes have responded so far, and their data could be older than the file")}
 	errCycle    = keepFileError{fmt.Errorf("the file was replaced %d times for one metadata version; check for resources that write each other's templates or resource files in a cycle", maxReplacements)}
 )
 
@@ -185,7 +185,7 @@ func (t *target) replace(c *change) *failure {
 	// Retry at once if another task has succeeded during the check, because that may have removed the cause. If the content
 	// has changed meanwhile, %v drops ErrTimeLimit from the error, so that the new content is tried even after a time-out.
 	if t.hasQuickRetry = t.hasQuickRetry || d.progress < a.progress; !d.equals(&c.wanted) {
-		d.failure.err = fmt.Errorf("for an earlier rendering of the file: %v", d.failure.err)
+		d.failure.err = fmt.Errorf("the previously rendered content failed its check, and the latest content has not been checked yet: %v", d.failure.err)
 	}
 	return d.failure
 }

@@ -244,7 +244,7 @@ func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer,
 	case reply.status != http.StatusOK:
 		return Answer{}, refusalOf(reply)
 	case err != nil:
-		return Answer{}, errors.New("responded without X-Metad-Version: a proxy generated the response or removed the header")
+		return Answer{}, errors.New("the response came without X-Metad-Version; a proxy generated the response or removed the header")
 	}
 	answer := Answer{Found: true, Version: version, Body: reply.body}
 	if text := reply.header.Get("X-Metad-Warning"); text != "" && json.Unmarshal([]byte(text), &answer.Warnings) != nil {

@@ -92,7 +92,7 @@ func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duratio
 		if replacement, found := m.findBest(ctx, index); found > own {
 			reason := "does not respond"
 			if own == notCurrent {
-				reason = "is stale, and did not respond to the request in time"
+				reason = "the node is not up to date with the cluster, and did not respond to the request in time"
 			}
 			leave(replacedNode{errors.New(reason), replacement})
 			return
@@ -107,7 +107,7 @@ type uninformedDenial struct {
 }
 
 func (d uninformedDenial) Error() string {
-	return "denied access, but may not know the credential, because the node was wiped or is out of contact with the cluster"
+	return "the node denied access, but it may not know the credential, because it has lost its data or is out of contact with the cluster"
 }
 
 // isUninformedDenial tells whether a node has refused the sender, but may not know the cluster's credentials.

@@ -64,7 +64,7 @@ func (r response) state() (State, error) {
 	case isJSON:
 		return r.envelopedState()
 	}
-	return State{}, fmt.Errorf("responded with status %d but no version: a proxy generated the response, or removed the headers of an older node", r.status)
+	return State{}, fmt.Errorf("the response has status %d but no version; a proxy generated the response, or removed the headers of an older node", r.status)
 }
 
 // envelopedState reads an envelope: a JSON body with the version beside the value, for proxies that drop response headers.
@@ -78,7 +78,7 @@ func (r response) envelopedState() (State, error) {
 	err := json.Unmarshal(r.body, &envelope)
 	isMissing := r.status == http.StatusNotFound
 	if err != nil || envelope.Version == nil || envelope.Stale == nil || isMissing != (envelope.Value == nil) {
-		return State{}, fmt.Errorf("responded with status %d, but the body is not the expected JSON envelope with a version and a value", r.status)
+		return State{}, fmt.Errorf("the response has status %d, but the body is not the expected JSON envelope with a version and a value", r.status)
 	}
 	if !isMissing && !isValue(envelope.Value) {
 		return State{}, errNoValue
@@ -97,7 +97,7 @@ func (r response) envelopedState() (State, error) {
 func (r response) plainState(isJSON bool) (State, error) {
 	version, err := strconv.ParseUint(r.header.Get("X-Metad-Version"), 10, 64)
 	if err != nil {
-		return State{}, errors.New("sent a version that is not a number")
+		return State{}, errors.New("the response has a version that is not a number")
 	}
 	state := State{Version: version, Stale: r.header.Get("X-Metad-Stale") != ""}
 	switch {
@@ -111,7 +111,7 @@ func (r response) plainState(isJSON bool) (State, error) {
 	return state, nil
 }
 
-var errNoValue = errors.New("sent a value that is neither a string nor nested objects of strings")
+var errNoValue = errors.New("the response has a value that is neither a string nor nested objects of strings")
 
 func isValue(value any) bool {
 	tree, isTree := value.(Tree)

@@ -100,7 +100,7 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State
 		state.Stale = true
 	}
 	if state.Version < w.last.Version {
-		return State{}, fmt.Errorf("is behind: it has version %d, but the client has seen version %d", state.Version, w.last.Version)
+		return State{}, fmt.Errorf("the node is behind: it has version %d, but the client has seen version %d", state.Version, w.last.Version)
 	}
 	return state, nil
 }

@@ -73,7 +73,7 @@ func newGuard(ctx context.Context, log *slog.Logger) (g *guard, err error) {
 func (g *guard) sync(exempt topology.Exempt) error {
 	restored, err := g.Sync(exempt)
 	if restored {
-		g.log.Warn("another program removed an nftables table metad-gateway; the table has been restored")
+		g.log.Warn("another program removed one of the gateway's nftables tables; the table has been restored")
 	}
 	return err
 }

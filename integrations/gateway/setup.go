@@ -66,7 +66,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	found := warnings(t, c.Networks)
 	for _, link := range t.Links {
 		if c.ManagedBridges.Match(link.Name) && hasRecipe(t, config.Network{Bridge: link.Name}) {
-			found = append(found, "the HAProxy recipe (metad-guests) is active on the managed bridge "+link.Name+", and the gateway blocks it")
+			found = append(found, "the HAProxy recipe (metad-guests) is active on the managed bridge "+link.Name+", and the gateway blocks the recipe's traffic")
 		}
 	}
 	// A missing or damaged file has nothing to keep.
@@ -104,7 +104,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 func lossesOf(ports []Port) (losses []string) {
 	for _, port := range ports {
 		if port.PinnedNetwork != "" && port.Network != port.PinnedNetwork {
-			losses = append(losses, fmt.Sprintf("with this file, the running VM %q gets no metadata from its network %s on the tap %q", port.VM, port.PinnedNetwork, port.Tap))
+			losses = append(losses, fmt.Sprintf("with the new configuration file, the running VM %q gets no metadata from its network %s on the tap %q", port.VM, port.PinnedNetwork, port.Tap))
 		}
 	}
 	return losses
@@ -165,7 +165,7 @@ func chooseBridges(c *config.Config, t *topology.Topology, option string) error 
 	}
 	switch {
 	case len(unassigned) > 1:
-		return fmt.Errorf("%s and %s have no bridge; add `bridge:` to each network in the file (%s)", unassigned[0].Name, unassigned[1].Name, hint)
+		return fmt.Errorf("the networks %s and %s have no bridge; add `bridge:` to each network in the file (%s)", unassigned[0].Name, unassigned[1].Name, hint)
 	case len(unassigned) == 1 && option != "":
 		unassigned[0].Bridge = option
 	case len(unassigned) == 1 && len(bridges) == 1:
@@ -177,7 +177,7 @@ func chooseBridges(c *config.Config, t *topology.Topology, option string) error 
 	}
 	for _, network := range c.Networks {
 		if !slices.Contains(bridges, network.Bridge) {
-			return fmt.Errorf("%q of the network %s is not a Linux bridge (%s)", network.Bridge, network.Name, hint)
+			return fmt.Errorf("the device %q of the network %s is not a Linux bridge (%s)", network.Bridge, network.Name, hint)
 		}
 	}
 	return c.Check()
@@ -217,7 +217,7 @@ func printPlan(out io.Writer, ports []Port) (withoutMetadata []Port) {
 	}
 	if len(withoutMetadata) > 0 {
 		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(withoutMetadata))
-		fmt.Fprintln(out, "In a network with enrollment, a VM is registered as a host when it next requests its cloud-init files. Otherwise, use `metadctl host add`.")
+		fmt.Fprintln(out, "In a network with enrollment, a VM is registered as a host when it next requests its cloud-init files. In other networks, register each VM with `metadctl host add`.")
 	}
 	return withoutMetadata
 }

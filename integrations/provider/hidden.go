@@ -95,7 +95,7 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 		}
 		for _, hidden := range slices.Sorted(maps.Keys(after)) {
 			if _, wasHidden := before[hidden]; !wasHidden && isAncestor(hidden, path) {
-				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s from guests until all keys below that value's path are deleted", path, hidden))
+				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s from guests until all keys below %[2]s are deleted", path, hidden))
 			}
 		}
 		return warnings

@@ -278,7 +278,7 @@ func (l *lifecycle) newState(plan tftypes.Value, result writeResult, diagnostics
 	}
 	addWarnings(diagnostics, result.warnings)
 	if result.incomplete != nil {
-		addError(diagnostics, "A step has failed after writing "+l.describe(planned), result.incomplete)
+		addError(diagnostics, "A follow-up step failed after successfully writing "+l.describe(planned), result.incomplete)
 	}
 	return plain.With(plan, computed)
 }

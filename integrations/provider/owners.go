@@ -198,11 +198,11 @@ func (o *owners) addRemoval(places []place, by *owner) error {
 }
 
 func handoverError(p place, from, to *owner) error {
-	cause := fmt.Sprintf("removing it with %s would also remove it from %s", from.before, to.after)
+	cause := fmt.Sprintf("the apply would delete it along with %s, although %s now manages it", from.before, to.after)
 	if from.before == to.after {
 		cause = "the apply would delete it with the old resource, although the new resource manages it"
 	}
-	return fmt.Errorf("%s passes from one resource to another: %s. Nothing was written. %s", p, cause, from.advice)
+	return fmt.Errorf("%s passes from one resource to another, and %s. Nothing was written. %s", p, cause, from.advice)
 }
 
 // recordFailure records that the preview of a write has failed. It returns an error only if the plan also removes something. Any

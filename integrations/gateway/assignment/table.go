@@ -24,7 +24,7 @@ func newTable(a *relay.Assignment, file *config.Config) *table {
 		if err := entry.Check(); err != nil {
 			t.omitted = append(t.omitted, err.Error())
 		} else if !file.ManagedBridges.Match(entry.Bridge) {
-			t.omitted = append(t.omitted, describe(entry)+": managed_bridges in the gateway's configuration file does not match this bridge")
+			t.omitted = append(t.omitted, describe(entry)+" is ignored, because managed_bridges in the gateway's configuration file does not match this bridge")
 		} else {
 			t.bySpec[entry.BridgeSpec()] = append(t.bySpec[entry.BridgeSpec()], entry)
 		}
@@ -46,7 +46,7 @@ func (t *table) refused(devices *topology.Topology) []string {
 	for _, own := range t.file.Networks {
 		for _, entry := range t.at(devices.SegmentFor(own)) {
 			if entry.Name != own.Name {
-				refused = append(refused, fmt.Sprintf("%s: the gateway's configuration file already has the network %s on this bridge or VLAN", describe(entry), own.Name))
+				refused = append(refused, fmt.Sprintf("%s is ignored, because the gateway's configuration file already has the network %s on this bridge or VLAN", describe(entry), own.Name))
 			}
 		}
 	}

@@ -152,11 +152,11 @@ func (n Network) Check(earlier ...Network) error {
 	case n.Bridge != "" && !deviceName.MatchString(n.Bridge):
 		return fmt.Errorf("%q is not the name of a bridge", n.Bridge)
 	case n.VLAN < 0 || n.VLAN > 4094:
-		return fmt.Errorf("vlan %d of %s is not between 1 and 4094", n.VLAN, n.Name)
+		return fmt.Errorf("vlan %d of the network %s is not between 1 and 4094", n.VLAN, n.Name)
 	}
 	for _, other := range earlier {
 		if n.Bridge != "" && other.Bridge == n.Bridge && other.VLAN == n.VLAN {
-			return fmt.Errorf("%s is listed twice, for %s and for %s", n.BridgeSpec(), other.Name, n.Name)
+			return fmt.Errorf("%s is listed twice, for the networks %s and %s", n.BridgeSpec(), other.Name, n.Name)
 		}
 	}
 	return nil

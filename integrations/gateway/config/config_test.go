@@ -35,10 +35,10 @@ func TestMistakesAreNamed(t *testing.T) {
 		"networks: [{network: lan}]\n---\nname: hv2":                        "a second YAML document",
 		"networks: [{network: lan}]\nmetrics_listen: ':96120'":              `metrics_listen: ":96120"`,
 		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "line 6: unknown field; a network has only the fields",
-		"networks: [{network: lan, bridge: br0, vlan: 4095}]":               "vlan 4095 of lan",
+		"networks: [{network: lan, bridge: br0, vlan: 4095}]":               "vlan 4095 of the network lan",
 		"networks: [{network: 'a@b'}]":                                      `"a@b" is not the name of a network`,
 		"networks: [{network: lan, bridge: 'br0:20'}]":                      `"br0:20" is not the name of a bridge`,
-		"networks: [{network: a, bridge: br0}, {network: b, bridge: br0}]":  "br0 is listed twice, for a and for b",
+		"networks: [{network: a, bridge: br0}, {network: b, bridge: br0}]":  "br0 is listed twice, for the networks a and b",
 		"networks: [{network: lan}]\nmetrics_listen: 9612":                  `metrics_listen: "9612"`,
 		"networks: [{network: lan}]\n#" + strings.Repeat("x", maxFileBytes): "larger than",
 	} {

@@ -148,7 +148,7 @@ func TestProxmoxNamesATapByItsConfiguration(t *testing.T) {
 	m.proxmoxVM("a", "1130", "net1: virtio=BC:24:11:00:00:09,bridge=br0\n")
 	m.proxmoxVM("b", "113", "#net1: virtio=BC:24:11:00:00:08,bridge=br0\nname: web\nnet1: e1000=BC:24:11:00:00:01,bridge=br0,firewall=1\n"+
 		"net10: virtio=BC:24:11:00:00:07,bridge=br0\n\n[PENDING]\nnet1: virtio=BC:24:11:00:00:02,bridge=br0\nnet2: virtio=BC:24:11:00:00:03,bridge=br0\n")
-	m.expect(nics, "web bc:24:11:00:00:01@lan", "113 unserved: VM 113 has no net2", "114 unserved: Proxmox has no VM 114", "115 ignored: it belongs to a container")
+	m.expect(nics, "web bc:24:11:00:00:01@lan", "113 unserved: VM 113 has no net2", "114 unserved: Proxmox has no VM 114", "115 ignored: this NIC belongs to a container")
 
 	// Proxmox writes the file after it has plugged a NIC.
 	m.proxmoxVM("b", "113", "net1: virtio=BC:24:11:00:00:02,bridge=br0\nnet2: model=virtio,macaddr=BC:24:11:00:00:03,bridge=br0\n")

@@ -72,7 +72,7 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 // hold prints placeholders in its advice, because the command could move the VM to another tenant.
 func (n *NIC) hold(newNetwork, cause string) {
 	n.Network, n.Segment, n.NewNetwork = "", "", newNetwork
-	n.MarkUnserved("%s; only if the VM belongs in the new network, stop and start the VM, or run `metad-gateway move TAP --network NETWORK`", cause)
+	n.MarkUnserved("%s; first confirm that the VM belongs in the new network, and then either stop and start the VM or run `metad-gateway move TAP --network NETWORK`", cause)
 }
 
 // CheckMove returns the reason why a held tap would not be served in its new network, or nil. It changes no pin and no holder.

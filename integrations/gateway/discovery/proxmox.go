@@ -85,7 +85,7 @@ func (known proxmox) identify(nic *NIC, segment topology.Segment) bool {
 	}
 	nic.Source, nic.VM = "proxmox", parts[2]
 	if parts[1] == "veth" {
-		nic.State, nic.Reason = Ignored, "it belongs to a container; `metad-gateway attach` can serve it"
+		nic.State, nic.Reason = Ignored, "this NIC belongs to a container; `metad-gateway attach` can serve it"
 		return true
 	}
 	tap := known[nic.Index]

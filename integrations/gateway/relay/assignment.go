@@ -159,12 +159,12 @@ func (r *Relay) SetAssignedPrefer(texts []string) (refused []string) {
 	for _, text := range texts {
 		switch url, ok := nodeURL(text); {
 		case !ok:
-			refused = append(refused, fmt.Sprintf("prefer %q: this is not the URL of a manage port with TLS", text))
+			refused = append(refused, fmt.Sprintf("the preferred node %q is ignored, because it is not the URL of a manage port with TLS", text))
 		case slices.Contains(r.filePrefer, url):
 		case r.hasFixedNodes:
-			refused = append(refused, "prefer "+url+": ignored because the gateway's configuration file sets fixed_nodes")
+			refused = append(refused, "the preferred node "+url+" is ignored, because the gateway's configuration file sets fixed_nodes")
 		case len(r.filePrefer) > 0:
-			refused = append(refused, "prefer "+url+": the gateway's configuration file prefers other nodes; run `metad-gateway prefer none` to clear that list")
+			refused = append(refused, "the preferred node "+url+" is ignored, because the gateway's configuration file prefers other nodes; run `metad-gateway prefer none` to clear that list")
 		default:
 			urls = append(urls, url)
 		}

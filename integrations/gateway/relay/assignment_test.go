@@ -75,7 +75,7 @@ func TestAnAssignedPreferYieldsToTheFile(t *testing.T) {
 	says{cluster: "one", role: invited}.at(site)
 	r := newRelay(t, a)
 	run(t, r)
-	contains(t, fmt.Sprint(r.SetAssignedPrefer([]string{site.URL, "http://plain"})), `[prefer "http://plain": this is not`)
+	contains(t, fmt.Sprint(r.SetAssignedPrefer([]string{site.URL, "http://plain"})), `[the preferred node "http://plain" is ignored, because it is not`)
 	r.UpdateNodeLists(newRelay(t, a))
 	untilStates(t, r, "current", "current")
 	site.onGuest(hang)

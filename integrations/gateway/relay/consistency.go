@@ -113,7 +113,7 @@ func (c *choice) consider(resp *response) {
 		c.lagging = append(c.lagging, resp)
 	}
 	if resp.grade == forbidden {
-		c.problems = append(c.problems, failure{resp.node.url, fmt.Sprintf("has only version %d, which is too old for this guest", resp.version())})
+		c.problems = append(c.problems, failure{resp.node.url, fmt.Sprintf("the node has only version %d, which is too old for this guest", resp.version())})
 	} else if c.best == nil || resp.isBetterThan(c.best) {
 		c.best, resp = resp, c.best
 	}

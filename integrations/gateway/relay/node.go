@@ -23,7 +23,7 @@ var (
 	errSlow       = errors.New("the request was canceled to fail over to a faster node")
 	errSilent     = errors.New("does not respond")
 	errClosed     = errors.New("closed the connection")
-	errReset      = errors.New("reset the request; check the node's health with `metadctl status`")
+	errReset      = errors.New("the node reset the request; check its health with `metadctl status`")
 )
 
 // unprocessedError is a failure that came before the node processed the request. So the request is safe to repeat.

@@ -56,7 +56,7 @@ export async function* unpack(
   } else if (mustBeEncrypted && !AGE_MAGIC.startsWith(outer.head.toString('latin1'))) {
     // An empty input, or one that ends within age's magic text, is reported by `declaredBytes` instead.
     const advice =
-      'check who has write access to the backup location. To use this backup anyway, or an older one, specify its full path or URL';
+      'it could be forged, so check who has write access to the backup location. To use this backup anyway, or an older one, specify its full path or URL';
     throw new StoreError('io', `${name} is not encrypted, although --identity is given; ${advice}`);
   }
   const isGzip = findPacking(outer.head)?.format === 'gzip';
@@ -66,7 +66,7 @@ export async function* unpack(
   for await (const chunk of all) {
     bytes += chunk.length;
     if (bytes > expected)
-      throw refusal(`${name} is damaged: more data follows the backup of ${expected} bytes`);
+      throw refusal(`${name} is damaged: more data follows the expected ${expected} bytes`);
     yield chunk;
   }
   if (bytes < expected) throw refusal(`${name} is truncated: it has ${bytes} of ${expected} bytes`);

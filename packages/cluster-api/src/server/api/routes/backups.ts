@@ -153,7 +153,9 @@ export function streamFile(handle: FileHandle, release: () => void): ReadableStr
           throw error;
         }
         stall = setTimeout(() => {
-          controller.error(new Error(`the client read nothing for ${STALL_MS / 1000} s`));
+          controller.error(
+            new Error(`the backup was aborted because the client read nothing for ${STALL_MS / 1000} s`),
+          );
           void close();
         }, STALL_MS).unref();
       },
