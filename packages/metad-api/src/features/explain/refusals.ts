@@ -34,10 +34,10 @@ async function lagRefusal(
   const seconds = networks.get(network)?.maxLag ?? null;
   if (seconds === null) return null;
   const certain = (await freshness.ensureLag(seconds * 1000)) !== null;
-  const limit = `the network ${network} allows a lag of ${seconds} s`;
+  const limit = `the network ${network} allows a lag of ${seconds} s behind the leader`;
   const reason = certain
     ? `${limit}, and this node is further behind`
-    : `if the node is too far behind the leader or has no quorum: ${limit}`;
+    : `if the node is too far behind or has no quorum, because ${limit}`;
   return { cause: 'maxLag', status: STATUS_OF.unavailable, certain, reason };
 }
 
@@ -66,7 +66,7 @@ function networkRefusal(
   }
   if (isReachableWithoutNeutron) return null;
   const reason = neutron
-    ? `unless the request comes through Neutron's proxy: the network ${network} has no other proxy, and no listener on this node`
+    ? `unless the request comes through Neutron's proxy, because the network ${network} has no other proxy, and no listener on this node`
     : `the network ${network} has no proxy, and no listener on this node, so no request can be attributed to this address`;
   return { cause: 'network', status: STATUS_OF.notFound, certain: !neutron, reason };
 }
@@ -109,6 +109,6 @@ function sessionRefusal(view: StateView, client: string, { sessions, networks }:
     [networks.get(network)?.session, `the network ${network}`],
   ] as const;
   const source = sources.find(([mode]) => mode)?.[1] ?? 'the cluster';
-  const reason = `without a session token from PUT ${TOKEN_PATH}: ${source} has the session mode "required"`;
+  const reason = `without a session token from PUT ${TOKEN_PATH}, because ${source} has the session mode "required"`;
   return { cause: 'session', status: STATUS_OF[TOKEN_NEEDED.reason], certain: false, reason };
 }

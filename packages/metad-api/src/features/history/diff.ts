@@ -44,7 +44,7 @@ export function readDiffCursor(query: {
   const to = Number(last);
   return Number(from) === query.from && Number.isSafeInteger(to) && to === (query.to ?? to)
     ? ok({ to: version(to), after: { kind, path } })
-    : refuse(badParameter('cursor', 'it does not come from a diff of these versions'));
+    : refuse(badParameter('cursor', 'expected a cursor from a diff of the same two versions'));
 }
 
 /** Lists the paths that differ between two versions. Changes in between that were undone are not listed. */

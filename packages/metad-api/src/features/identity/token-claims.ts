@@ -41,7 +41,7 @@ const EARLY_SECONDS = 60;
 export const NO_IDENTITY: Problem = {
   reason: 'forbidden',
   message:
-    'this client may not get identity tokens for that audience; an admin can run metadctl host edit --audience',
+    'this client is not allowed to get identity tokens for that audience; an admin can run metadctl host edit --audience',
 };
 
 /**

@@ -152,7 +152,7 @@ function ofSiblings(reader: string, before: HostAccess, nextBefore: Grant, nextA
   const path = allowedPaths(nextAfter).find((one) => formerPaths.has(one) && !accessBefore.allows(one));
   if (path === undefined) return [];
   return [
-    `this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the removed address could not`,
+    `this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the removed address could not read`,
   ];
 }
 
@@ -168,7 +168,8 @@ function* ofSession(
     const defaultMode = readNetwork(view, network)?.session ?? readStandardMode(view);
     return (before.session ?? defaultMode) === 'required' && (after.session ?? defaultMode) !== 'required';
   });
-  if (isRequirementDropped) yield `this lets ${reader} read without a session token, which was required`;
+  if (isRequirementDropped)
+    yield `this lets ${reader} read without a session token, although a token was required before`;
 }
 
 /** Checks a range. A new or a removed range is compared with the next wider one, which serves its addresses otherwise. */
@@ -195,7 +196,7 @@ function* ofNetwork(change: Extract<AccessChange, { type: 'network' }>, view: St
     readStandardMode(view),
   ];
   if ((before.session ?? defaultMode) === 'required' && (after.session ?? defaultMode) !== 'required')
-    yield `this lets the network ${change.name} read without a session token, which was required`;
+    yield `this lets the network ${change.name} read without a session token, although a token was required before`;
   if (before.maxLag !== null && after.maxLag === null)
     yield `this lets stale nodes serve the network ${change.name}, because its maximum lag is removed`;
 }

@@ -75,7 +75,7 @@ const REPORTED: Problem = {
 };
 const NOT_PASSED_ON: Problem = {
   reason: 'forbidden',
-  message: "this node may not forward guests' reports to the leader; send the report to a voter",
+  message: "this node is not allowed to forward guests' reports to the leader; send the report to a voter",
 };
 const TOO_OFTEN = tooManyRequests(
   `a host can post a guest report only every ${POST_INTERVAL_MS / 1000} seconds`,
@@ -193,7 +193,7 @@ export class GuestReports {
       stored = this.#readStored(request, reporter, part);
       // The outcome's own message describes the cluster, which a guest must not learn about.
       if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)
-        return unavailable('the guest report may not have been stored; send it again');
+        return unavailable('the guest report might not have been stored; send it again');
     }
     if (stored.type === 'problem') return stored.problem;
     if (stored.value === null)

@@ -36,7 +36,7 @@ export function warningsOf(operations: Operations): Warning[] {
 }
 
 function describeLosingRule({ owner, forbidden, allowed, part }: LosingRule): string {
-  return `${owner} can read ${quote(part)}: forbid ${quote(forbidden)} loses to allow ${quote(allowed)}, because an exact name takes precedence over "*"; add a rule that forbids the readable path`;
+  return `${owner} can read ${quote(part)}: the rule that forbids ${quote(forbidden)} is overridden by the rule that allows ${quote(allowed)}, because an exact name takes precedence over "*"; add a rule that forbids the readable path`;
 }
 
 function* checkOperation(operation: Operations[number]): Checks {
@@ -70,7 +70,7 @@ function findPartialWildcard({ path }: AccessRule): string | null {
 
 function findSelfRule({ path, mode }: AccessRule): string | null {
   if (mode === ALLOW || !path.startsWith('/self/')) return null;
-  return `forbid ${quote(path)} does not hide mapped values: rules apply to paths in the data, not to paths below /self; forbid the mapping's target path instead`;
+  return `the rule that forbids ${quote(path)} does not hide mapped values: rules apply to paths in the data, not to paths below /self; forbid the mapping's target path instead`;
 }
 
 function findStarredTarget(value: string): string | null {

@@ -156,7 +156,7 @@ export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
     operationId: 'getRollout',
     tags: ['clients'],
     summary:
-      'Group the hosts that a version affects by whether they were sent its changes, or have applied them',
+      'Show the rollout of a version: which affected hosts were sent its changes, or have applied them',
     ...needs(['read', 'rules']),
     request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
     responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },

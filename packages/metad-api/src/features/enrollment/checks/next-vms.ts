@@ -100,8 +100,8 @@ export function warningsOfRequiredTokens(networks: Networks): string[] {
 
 function tokenWarning(network: string): string {
   return (
-    `the network ${quote(network)} enrolls new VMs and requires session tokens, so a VM that boots with cloud-init's OpenStack or NoCloud source gets 401 instead of its boot files; ` +
-    `unless all VMs use the EC2 source or the drive snippet, run metadctl network set ${network} --session reported`
+    `the network ${quote(network)} enrolls new VMs and requires session tokens. A VM that boots with cloud-init's OpenStack or NoCloud source gets 401 instead of its boot files. ` +
+    `Unless all VMs use the EC2 source or metad's snippet on a cloud-init drive, run metadctl network set ${network} --session reported`
   );
 }
 
@@ -221,14 +221,14 @@ function* checkProfiles(
     );
   for (const file of JOINED_FILES)
     for (const { key, earlier, later } of findDroppedLists(file, winners(file), enroll))
-      yield `${vmWith(earlier, later)} loses ${quote(key)} in the ${file} of the profile ${quote(earlier.name)}, because that key is empty in the profile ${quote(later.name)}; remove the empty key, or write null if you mean to drop the entries`;
+      yield `${vmWith(earlier, later)} loses ${quote(key)} in the ${file} of the profile ${quote(earlier.name)}. The later profile ${quote(later.name)} overrides that list with an empty key. To keep the list, remove the empty key; to drop it, set the key to null`;
   for (const vendor of winners('vendor-data'))
     for (const user of winners('user-data')) {
       const lost = [...(vendor.files.get('vendor-data') ?? [])].filter((key) =>
         user.files.get('user-data')?.has(key),
       );
       if (lost.length > 0 && user !== vendor)
-        yield `${vmWith(vendor, user)} loses ${quote(lost.join(', '))} in the vendor-data of ${quote(vendor.name)}, because the user-data of ${quote(user.name)} has that list too; put all entries into one file`;
+        yield `${vmWith(vendor, user)} loses ${quote(lost.join(', '))} in the vendor-data of ${quote(vendor.name)}. The user-data of the profile ${quote(user.name)} has that list too, and replaces it; put all entries into one file`;
     }
 }
 

@@ -51,7 +51,7 @@ const ROUTE = createRoute({
           doubtful: z
             .array(z.object({ name: z.string(), condition: CONDITION }))
             .optional()
-            .describe('Hosts whose VM may be gone or changed'),
+            .describe('Hosts whose VM might have been deleted or changed'),
           uuidsOnly: z
             .array(z.string())
             .optional()

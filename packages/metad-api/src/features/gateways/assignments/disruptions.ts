@@ -106,14 +106,14 @@ export function disruptionsOfKey(
   });
   const unchanged = new Set(previous?.segments?.map(specOf));
   const added = segments.filter((one) => !unchanged.has(specOf(one)));
-  const loss = formatList('the new file does not have', omitted);
+  const loss = formatList('the new configuration file does not have', omitted);
   return [
     warningOfMoves('the new file', [
       ...describeMoves(view, [...known, ...assignments.segments.values()], added),
       ...describeMoves(view, previous?.segments ?? [], served),
     ]),
     loss &&
-      `${loss}, which the previous key has; to keep serving those VMs, run metadctl gateway add again with one --network for each network`,
+      `${loss}, which the gateway's previous key allows; to keep serving the VMs there, run metadctl gateway add again with one --network for each network`,
   ].filter(Boolean);
 }
 
@@ -131,6 +131,6 @@ function warningOfMoves(subject: string, moves: readonly string[]): string {
   const list = formatList(`${subject} moves`, moves);
   return (
     list &&
-    `${list}; a VM that stays there joins the new network at its next start, so move or remove the previous tenant's VMs`
+    `${list}; a VM that stays on that bridge or VLAN joins the new network at its next start, so move or remove the previous tenant's VMs`
   );
 }

@@ -253,7 +253,12 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
     warnings.push(...disruptionsOfRevocation(revoked, parts.gatewayContacts));
     const assigned = parts.feed.read((view) => parts.gateways.assignments(view).networksOf(name));
     if (revoked === keys && assigned.length > 0)
-      warnings.push(formatList(`if you add ${name} again, assign its networks again:`, assigned.map(specOf)));
+      warnings.push(
+        formatList(
+          `if you add the gateway ${name} again, you must assign its networks again:`,
+          assigned.map(specOf),
+        ),
+      );
     return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
   });
 }

@@ -35,7 +35,7 @@ type Explanation = [message: string, remedy?: string, command?: string | null];
 
 const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
-  'If the guest is offline, cloud-init has pinned its old MAC address in the network configuration. Restore the old MAC address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
+  'If the guest is offline, the network configuration that cloud-init wrote still has the old MAC address. Restore the old MAC address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
 const SNIPPET_REFUSED =
   'A new MAC address causes a first boot in cloud-init. During that boot, the snippet on the cloud-init drive requests the boot files and is refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid';
 const RESTORED =
@@ -95,12 +95,12 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
       return [`${title} ${state}; it was enrolled as ${quote(host.enrolled?.vm ?? '')}`];
     case 'transient':
       return [
-        `${title} has run as a transient libvirt domain, so it may be stopped or deleted`,
+        `${title} was a transient libvirt domain, which disappears when it stops, so metad cannot tell whether the VM was stopped or deleted`,
         'if the VM was deleted, use metadctl host remove HOST',
       ];
     case 'noUuid':
       return [
-        `${title} may be this host's VM, but has no UUID`,
+        `${title} might be this host's VM, but has no UUID`,
         `if the VM belongs to this host, give the VM the UUID ${host.enrolled?.uuid} again`,
       ];
     case 'otherTenant':
@@ -110,7 +110,7 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
           "the VM's other NICs are served. If the additional NIC needs metadata too, move the NIC to a network with the host's tenant",
         ];
       return [
-        `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${uuidAndNicsOf(vm)}`,
+        `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of the tenant ${quote(ofVm)}. The VM has ${uuidAndNicsOf(vm)}`,
         diagnosis.isOwn
           ? "move the VM back to its tenant's network. To hand the VM over to the new tenant instead, delete the host and its data with metadctl host remove HOST"
           : "if this is the host's own VM, move the VM back to a network of the host's tenant. Otherwise give the VM a new UUID and a new MAC address",
@@ -148,8 +148,8 @@ function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Di
 
 function adviceIfSameVm({ enrolled, tenant }: HostRecord, { added }: Diagnosis): string {
   const command = enrolled && !added ? 'metadctl host reattach HOST UUID NIC' : 'metadctl host bind HOST NIC';
-  if (tenant === '') return `if this is the host's own VM, fill in and run ${command}`;
-  return `if this is the host's own VM and still belongs to the tenant ${quote(tenant)}, fill in and run ${command}`;
+  if (tenant === '') return `if this is the host's own VM, replace the placeholders and run ${command}`;
+  return `if this is the host's own VM and still belongs to the tenant ${quote(tenant)}, replace the placeholders and run ${command}`;
 }
 
 function adviceIfOtherVm(host: HostRecord, vm: SeenVm, { code }: Diagnosis): string {

@@ -50,7 +50,7 @@ export function detailsOf(endpoints: readonly GatewayEndpoint[], view: StateView
   return {
     nics: nics.sort((a, b) => Number(b.state === 'unserved') - Number(a.state === 'unserved')),
     warnings: reports.flatMap(({ body }) => [
-      ...body.unreachable.map(({ url, reason }) => `no new connection to ${url}: ${reason}`),
+      ...body.unreachable.map(({ url, reason }) => `cannot open a new connection to ${url}: ${reason}`),
       ...body.otherClusters.map((url) => `${url} is a voter of another cluster`),
       ...body.warnings,
       ...(body.assignment?.waiting ?? []),

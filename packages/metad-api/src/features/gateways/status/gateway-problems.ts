@@ -69,7 +69,7 @@ export function problemsOf(
       ? 'has no guard (the nftables rules that keep guests from posing as the metadata service)'
       : '',
     key: formatList(
-      'still uses a revoked or expired key, at',
+      'still uses a revoked or expired key in requests from',
       refused.map(({ address }) => address),
     ),
     connection: formatList(

@@ -69,7 +69,9 @@ function assess(vm: Vm, offer: BootOffer, isShared: boolean): Verdict {
   if (vm.drive === undefined || vm.smbios?.noCloud !== false) return verdict;
   if (vm.drive !== 'unknown') return SAFE;
   return verdict.reboot === 'at-risk'
-    ? unknown(`the VM may boot from a cloud-init drive; if not, it is at risk, because ${verdict.cause}`)
+    ? unknown(
+        `the VM might boot from a cloud-init drive; if it does not, a reboot during a metad outage is unsafe, because ${verdict.cause}`,
+      )
     : verdict;
 }
 
@@ -83,10 +85,13 @@ function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: bo
   const needsId = uuid === '' || offer.instanceId.toLowerCase() !== uuid;
   const faults: (readonly [cause: string, step: string] | false)[] = [
     // cloud-init prefers NoCloud to OpenStack.
-    smbios.noCloud && ["the VM's serial number or kernel options select NoCloud", 'remove its ds=nocloud'],
+    smbios.noCloud && [
+      "the VM's serial number or kernel options select NoCloud",
+      "remove ds=nocloud from the VM's SMBIOS serial number or kernel options",
+    ],
     !isOpenStack && [
       'the guest does not see the SMBIOS product OpenStack Nova',
-      'set the product OpenStack Nova',
+      "set the VM's SMBIOS product to OpenStack Nova",
     ],
     uuid === '' && ['the VM has no UUID', 'give the VM a UUID'],
     !offer.hasFiles && ['the host has no boot files', 'give the host boot files'],

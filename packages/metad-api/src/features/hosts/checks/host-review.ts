@@ -194,10 +194,10 @@ function* warningsAbout(
       : registry.seededInstanceId(addresses);
   if (mappedInstanceId === undefined) return;
   if (profiles?.length)
-    yield `${host} boots from the data at its mapping key cloud-init, which is ignored while one of its profiles has boot files; give the host "cloudInit" files instead`;
+    yield `${host} boots from the data at /self/cloud-init. That data is ignored while one of the host's profiles has boot files; give the host "cloudInit" files instead`;
   if (registry.bootFiles(name, profiles).some(({ owner }) => owner !== name)) return;
   if ((instanceId ?? mappedInstanceId) !== mappedInstanceId)
-    yield `${host} boots from the data at its mapping key cloud-init, so the guest gets the instance-id in that data, not the new id, until the host has "cloudInit" files`;
+    yield `${host} boots from the data at /self/cloud-init, so the guest still gets the instance-id in that data; to use the new id, give the host "cloudInit" files`;
   const branch = bootPathOf(name);
   const removesBranch = (one: ContentCommand) =>
     one.type === 'replace' &&

@@ -5,7 +5,7 @@ import { storedMacs } from '../../boot-files/checks/file-warnings.ts';
 import type { GatewayContacts } from '../../gateways/status/gateway-contacts.ts';
 
 const SHARED =
-  'its MAC addresses belong to several running VMs, which then share its data and its identity; a clone needs its own UUID and its own host';
+  "the host's MAC addresses belong to several running VMs, which then share its data and its identity; a clone needs its own UUID and its own host";
 
 /** Warns if a write gives a host the NICs of several running VMs, as when a clone is taken for its original. */
 export function warningsOfSharedHosts(

@@ -151,7 +151,7 @@ function findConflict(
 ): Problem | null {
   for (const name of standard === 'required' ? networks.neutron : [])
     if (networks.get(name)?.session === null)
-      return tokensDropped(name, 'the default mode', '; first give that network "session": "off"');
+      return tokensDropped(name, 'the default mode', '; first set "session": "off" for that network');
   const namesNetwork = clients.some(([client]) => client.includes('@'));
   const requiringTokens = clients.flatMap(([client, mode]) => (mode === 'required' ? client : []));
   return feed.read(
