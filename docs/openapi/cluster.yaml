@@ -23,7 +23,7 @@ components:
             - Learner
             - Candidate
             - Shutdown
-          description: "Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data"
+          description: "The Raft role of the node. Shutdown means that the node is quarantined: it stays out of the cluster because its disk was rolled back or it cannot repair its data"
         current_term:
           type: integer
           minimum: 0
@@ -221,7 +221,7 @@ components:
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
         stale:
           type: boolean
-          description: Whether the node may be out of date, because it has not recently confirmed that it has all committed writes
+          description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
             - string
@@ -602,7 +602,7 @@ components:
           description: The last consistency check of the nodes' data since this node started
         comparison_overdue:
           type: boolean
-          description: Whether this node's data has not been verified by a consistency check within the expected interval
+          description: Whether a consistency check of this node's data is overdue
         damage:
           type:
             - string

@@ -2763,7 +2763,7 @@ components:
             - Learner
             - Candidate
             - Shutdown
-          description: "Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data"
+          description: "The Raft role of the node. Shutdown means that the node is quarantined: it stays out of the cluster because its disk was rolled back or it cannot repair its data"
         current_term:
           type: integer
           minimum: 0
@@ -2961,7 +2961,7 @@ components:
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
         stale:
           type: boolean
-          description: Whether the node may be out of date, because it has not recently confirmed that it has all committed writes
+          description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
             - string
@@ -3342,7 +3342,7 @@ components:
           description: The last consistency check of the nodes' data since this node started
         comparison_overdue:
           type: boolean
-          description: Whether this node's data has not been verified by a consistency check within the expected interval
+          description: Whether a consistency check of this node's data is overdue
         damage:
           type:
             - string
@@ -3557,7 +3557,7 @@ components:
             - Learner
             - Candidate
             - Shutdown
-          description: "Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data"
+          description: "The Raft role of the node. Shutdown means that the node is quarantined: it stays out of the cluster because its disk was rolled back or it cannot repair its data"
         current_term:
           type: integer
           minimum: 0
@@ -3771,7 +3771,7 @@ components:
           type:
             - boolean
             - "null"
-          description: Whether the node may be out of date, because it has not recently confirmed that it has all committed writes
+          description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
             - string
@@ -4180,7 +4180,7 @@ components:
           type:
             - boolean
             - "null"
-          description: Whether this node's data has not been verified by a consistency check within the expected interval
+          description: Whether a consistency check of this node's data is overdue
         damage:
           type:
             - string
@@ -10676,7 +10676,7 @@ paths:
                       required:
                         - name
                         - condition
-                    description: Hosts whose VM may be gone or changed
+                    description: Hosts whose VM might have been deleted or changed
                   uuidsOnly:
                     type: array
                     items:
@@ -10719,7 +10719,7 @@ paths:
                       required:
                         - name
                         - condition
-                    description: Hosts whose VM may be gone or changed
+                    description: Hosts whose VM might have been deleted or changed
                   uuidsOnly:
                     type: array
                     items:
@@ -12775,7 +12775,7 @@ paths:
       operationId: getRollout
       tags:
         - clients
-      summary: Group the hosts that a version affects by whether they were sent its changes, or have applied them
+      summary: "Show the rollout of a version: which affected hosts were sent its changes, or have applied them"
       security:
         - {}
         - token:
@@ -20224,7 +20224,7 @@ paths:
                     - scheduled
                     - checked
                   additionalProperties: false
-                  description: Also records the backup as the latest in this place (folder or bucket prefix). Requires feature level 6
+                  description: The name of the folder or bucket prefix that contains the backup. If set, the backup is also recorded as the latest one there. Requires feature level 6
               required:
                 - cluster
                 - location
@@ -20762,7 +20762,7 @@ paths:
                           - heap
                           - profile
                           - log
-                        description: Null if the consensus thread did not respond
+                        description: Diagnostics of the consensus thread. Null if the consensus thread did not respond
                       http:
                         type: object
                         properties:

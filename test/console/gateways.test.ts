@@ -159,7 +159,7 @@ describe('the condition of a gateway', skipFor(CHROMIUM ? whyNoHypervisor() : 'c
     writeFileSync(join(folder, 'cert'), certificate.toString());
     await untilHealth(/gateway hv1 .*new connection/);
     await tab.go('#/gateways/hv1');
-    await tab.sees(/no new connection to https:.*certificate/);
+    await tab.sees(/cannot open a new connection to https:.*certificate/);
     await writeManageCertificate(folder);
     await untilHealthy();
   });

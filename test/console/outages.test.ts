@@ -142,7 +142,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     });
     await direct.go('#/hosts/b-web-2');
     await direct.sees("This VM's reboots depend on the cluster");
-    await direct.sees('To protect the VM, remove its ds=nocloud');
+    await direct.sees('To protect the VM, remove ds=nocloud from the VM');
     await direct.sees('<i>PC');
   });
 });

@@ -170,7 +170,7 @@ describe('a voter and a learner', () => {
     await logs(
       cluster,
       2,
-      /"warn".*this node is stale: most voters that this node knows belong to another cluster/,
+      /"warn".*this node is stale: most voters in this node's membership list belong to another cluster/,
     );
     expect(cluster.process(2).log).not.toContain('member remove 1');
     expect((await cluster.manage(2, 'GET', '/ready')).text).toMatch(remedy);

@@ -147,7 +147,7 @@ describe('three voters', () => {
     for (const key of ['a', 'b']) {
       await cluster.write(1, key, 'x');
       expect(await backUp()).toContain(
-        'this backup is unconfirmed, so no older backups are removed, and metadctl status and check health do not report it',
+        'this backup is unconfirmed: no quorum has verified its data. Therefore no older backups are removed, and metadctl status and check health do not report this backup',
       );
     }
     // This folder has no confirmed backup of the period.
@@ -159,7 +159,7 @@ describe('three voters', () => {
     const again = await metadctlOk(...timer);
     for (const text of [
       'skipped: this period already has the unconfirmed',
-      'check health do not report it',
+      'check health do not report this backup',
       'run metadctl check data',
     ])
       expect(again).toContain(text);
@@ -263,7 +263,7 @@ describe('a lone voter with a wrong value, and two learners', () => {
     expect(await run('check', 'health')).toEqual({
       code: 0,
       output: expect.stringMatching(
-        /^WARNING +comparison: the data of node 2, node 3 differ from those of the only voter/m,
+        /^WARNING +comparison: the data of node 2, node 3 differs from the data of the only voter/m,
       ),
     });
     expect(await run('check', 'data')).toMatchObject({ code: 1 });

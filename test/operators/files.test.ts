@@ -159,7 +159,7 @@ test('a table warns before it gives a host to what may be another machine', asyn
   expect(await apply('10.2.0.5')).toEqual([]);
   expect(await apply('10.2.0.5 10.2.0.6')).toEqual([]);
   expect(await apply('10.3.0.5')).toEqual([
-    expect.stringMatching(/csv:2: db exists with 10.2.0.5, .* a different machine/),
+    expect.stringMatching(/csv:2: db exists with the address 10.2.0.5, .* a different machine/),
   ]);
 });
 

@@ -315,6 +315,6 @@ test('health names the cause if a single agent fails because it is locked out', 
   expect(await warnings()).toEqual([failed]);
   await fail(await node.allow('10.0.0.1', '/role/web'));
   expect(await warnings()).toEqual([
-    `${failed}; some guests are refused because their mappings and rules do not allow what they read`,
+    `${failed}; some guests are refused because their mappings and rules do not allow the paths that they request`,
   ]);
 });

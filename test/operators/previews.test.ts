@@ -39,7 +39,7 @@ test('at level 3, a takeover suggests no undo', async () => {
   const site = await InProcessSite.open(3);
   const output = await site.must(`host add old ${RED}`, `host add new ${RED} --take-over`);
   expect(output).toMatch(
-    /Done\. This can't be undone yet: returning an address to its previous owner needs feature level 4\.\n$/,
+    /Done\. This can't be undone yet: returning an address to its previous owner needs feature level 4\. Upgrade all nodes first\.\n$/,
   );
   expect(await site.run(`undo ${site.version} --yes`)).toEqual(NEW_OWNER);
 });

@@ -50,7 +50,7 @@ export function dataFlows(stage: Stage): void {
     await tab.page.getByRole('treeitem', { name: 'Show more' }).click();
     await tab.page.getByRole('treeitem', { name: 'key-2001' }).waitFor();
     await tab.go('#/data/large');
-    await tab.sees('The first 200 values.');
+    await tab.sees('Showing only the first 200 values.');
     // A save would delete the values that were not read.
     expect(await tab.button('Edit').count()).toBe(0);
   });

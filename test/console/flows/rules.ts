@@ -71,6 +71,6 @@ export function ruleFlows(stage: Stage): void {
     proxy.fault = null;
     await tab.button('Remove allow /sites').click();
     await tab.button('Close').click();
-    expect(await tab.page.getByText('The node has your change').count()).toBe(0);
+    expect(await tab.page.getByText('Your change was applied despite').count()).toBe(0);
   });
 }

@@ -94,7 +94,10 @@ test('a share is one place under any path, and the folder below its mount point 
   const [before] = await places();
   renameSync(folder, elsewhere);
   expect(await run('backup', folder, '--every', '1d')).toEqual(
-    ended(0, `the last recorded backup is missing here: ${before?.location}; if this folder is on a share`),
+    ended(
+      0,
+      `the last recorded backup is missing from this folder or bucket: ${before?.location}; if this folder is on a share`,
+    ),
   );
   expect(await places()).toMatchObject([{ name: share, time: before?.time }, { name: `${share}#2` }]);
   expect(await run('backup', elsewhere)).toEqual(ended(0, `for the place ${share}\n`));

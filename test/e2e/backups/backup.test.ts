@@ -48,7 +48,7 @@ test('backup list still writes a file of that name, but says so', async () => {
   process.chdir(cluster.scratch('named'));
   onTestFinished(() => process.chdir(home));
   expect(await metadctlOk('backup', ...endpoint(1), 'list')).toMatch(
-    /^metadctl: warning: .* with their secrets, to \.\/list; .* metadctl backups PLACE\n/,
+    /^metadctl: warning: .* including secrets, to \.\/list; .* metadctl backups PLACE\n/,
   );
   expect(await metadctlOk('verify', 'list')).toContain('list is intact');
   expect(await metadctlOk('backup', './ls', ...endpoint(1))).not.toContain('warning');

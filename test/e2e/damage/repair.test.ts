@@ -43,7 +43,9 @@ describe('three voters', () => {
   test('a node compares by itself after its start, repairs a flipped bit, and keeps the replaced state', async () => {
     await damage(cluster, 1, flip, ...FAST, '--compare_interval', '1s');
     const { last_repair } = await repaired(cluster, 1);
-    expect(last_repair?.reason).toMatch(/^its rows at index \d+ differ from those of nodes 2 and 3$/);
+    expect(last_repair?.reason).toMatch(
+      /^its database rows at log index \d+ differ from those of nodes 2 and 3$/,
+    );
     expect(await cluster.read(1, 'dns')).toBe(RIGHT);
     const kept = join(cluster.node(1).dataDir, 'damaged-state.db');
     await waitUntil(() => existsSync(kept), 'the kept state');
@@ -113,7 +115,7 @@ describe('three voters', () => {
       return (await statusOf(cluster, 1)).state === 'Shutdown';
     }, 'the quarantine');
     expect(readFileSync(join(cluster.node(1).dataDir, 'quarantined.txt'), 'utf8')).toMatch(
-      /differ from those of nodes 2 and 3, and it does not repair itself: it was repaired less than an hour ago/,
+      /differ from those of nodes 2 and 3, and the node will not repair itself: it was repaired less than an hour ago/,
     );
   });
 });

@@ -34,7 +34,7 @@ async function metric(id: number, name: string): Promise<number> {
 async function expectDifferent(id: number): Promise<void> {
   const reason = new RegExp(
     `this node is quarantined, because this node has applied different log entries up to index \\d+ than node \\d and node \\d: ` +
-      `its digest is [0-9a-f]{64}, and theirs is [0-9a-f]{64}. Stop it and rebuild it: .*metadctl cluster replace ${id}. Otherwise remove it with metadctl member remove ${id}`,
+      `its digest is [0-9a-f]{64}, and theirs is [0-9a-f]{64}. Stop the node and rebuild it: .*metadctl cluster replace ${id}. Otherwise remove it with metadctl member remove ${id}`,
   );
   await waitUntil(() => reason.test(cluster.process(id).log), `node ${id} to detect the difference`);
   await waitUntil(
@@ -63,7 +63,7 @@ function copyDisk(id: number): () => void {
 }
 
 const SET_BACK =
-  /quarantined, because its disk was rolled back, .* had entry \d+ and was in term \d+, but node \d remembers that it had reached entry \d+ and term \d+. Stop it and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
+  /quarantined, because its disk was rolled back, .* had entry \d+ and was in term \d+, but node \d remembers that it had reached entry \d+ and term \d+. Stop the node and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
 
 async function expectSetBack(id: number): Promise<void> {
   await waitUntil(

@@ -66,7 +66,7 @@ test('a VM with a new NIC shows it without a request', async () => {
   const [vm, host] = await enrolled();
   vm.mac = site.fresh().mac;
   const shown = await ok(`host show ${host}`);
-  expect(shown).toMatch(/other NIC.*pinned its old MAC address/s);
+  expect(shown).toMatch(/other NIC.*still has the old MAC address/s);
   expect(shown).not.toContain('stopped');
   expect(await ok(`host list --prefix ${host}`)).toContain('other NIC');
   await ok(commandsIn(shown).join());
@@ -83,7 +83,7 @@ test.for([true, false])(
     expect(afterUuid).not.toContain('first boot');
     vm.mac = site.fresh().mac;
     const shown = await ok(`host show ${host}`);
-    expect(shown).toMatch(hasSnippet ? /causes a first boot/ : /pinned its old MAC/);
+    expect(shown).toMatch(hasSnippet ? /causes a first boot/ : /still has the old MAC/);
     expect(/reset-report.*cloud-init clean --reboot/.test(await ok(commandsIn(shown).join()))).toBe(
       hasSnippet,
     );

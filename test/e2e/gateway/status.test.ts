@@ -80,7 +80,7 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   expect(await metadctl(...rollout, ...cluster.endpoints(1))).toMatchObject({
     code: 0,
     output: expect.stringContaining(
-      'may be unable to reach the cluster, so they may be reported as idle without having received this version: dying (silent), remote (unserved VMs), removed (refused);',
+      'may be unable to reach the cluster, so they can appear as idle without having received this version. Affected gateways: dying (silent), remote (unserved VMs), removed (refused);',
     ),
   });
 

@@ -137,7 +137,7 @@ describe('a node that was removed', () => {
     const returned = cluster.launch(3);
     await says(
       returned,
-      /node 3 is not a member of this cluster, or was removed; stop it; or, if no other node has its id, add it again with metadctl member add 3 /,
+      /node 3 is not a member of this cluster, or was removed; stop that node or, if no other node has its id, add it again with metadctl member add 3 /,
     );
     await expectNotReady(cluster.node(3).ports.manage);
     await cluster.stop(3);

@@ -51,7 +51,7 @@ async function loseDisk(id: number): Promise<void> {
 async function expectRefusal(id: number, through: number): Promise<void> {
   const advice = new RegExp(
     `node ${id} .*different data directory.*metadctl member remove ${id}; once that is done, start it with --standby \\(instead of initial_cluster\\) and a ` +
-      `new, empty data directory .*, and add it with metadctl member add ${id} `,
+      `new, empty data directory\\. .* Then add the node with metadctl member add ${id} `,
   );
   await waitUntil(() => advice.test(cluster.process(through).log), `what to do about node ${id}`);
   expect((await cluster.manage(id, 'GET', '/ready')).status).toBe(503);

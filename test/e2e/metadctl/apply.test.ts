@@ -378,7 +378,7 @@ test.each([
   ['hosts/a.yaml', 'rules:\n  - allow: /\n  - deny: /x', /a.yaml:3: .*forbid: \/PATH/],
   ['hosts/a.yaml', 'mapping:\n  node: nodes/a', /a.yaml:2: expected a path/],
   ['hosts/a.txt', '', /ends in .yaml or .json/],
-  ['cloud-init/a/user-data', 'x', /no such host/],
+  ['cloud-init/a/user-data', 'x', /for a host that no file defines/],
   ['export-unfinished', '', /did not finish/],
   ['README.md', '', /defines no data/],
 ])('refuses %s with %j', (name, text, message) => {

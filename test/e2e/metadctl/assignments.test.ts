@@ -107,7 +107,9 @@ test('a file and an assignment give no VLAN to two networks', async () => {
   expect(await add('a', '--network old=br1v20')).toEqual(ended(1, /blue is assigned there/));
   expect((await add('a', '--network old=br1v30 --network dmz=br2')).code).toBe(0);
   const green = 'gateway assign hv1 --network green=br1:30';
-  expect(await ctl(green)).toEqual(ended(1, /the configuration file of own has old there/));
+  expect(await ctl(green)).toEqual(
+    ended(1, /the configuration file of the gateway own has the network old there/),
+  );
   for (const line of [`${green} --force`, green]) expect((await ctl(line)).code).toBe(0);
   expect((await add('b', '--network old=br1v30 --network dmz=br2 --managed_bridges br2')).code).toBe(0);
   await ctl('gateway assign hv1 --withdraw green');
@@ -116,7 +118,7 @@ test('a file and an assignment give no VLAN to two networks', async () => {
 test('gateway add warns of a dropped network, unless that is assigned', async () => {
   expect((await ctl('gateway assign own --network dmz=br2')).code).toBe(0);
   expect(await ctl(`gateway add own --managed_bridges br2 --out ${files}/c`)).toEqual(
-    ended(0, /the new file does not have old=br1v30, which/),
+    ended(0, /the new configuration file does not have old=br1v30, which/),
   );
 });
 

@@ -22,7 +22,7 @@ test('describes a new node and creates nothing', async () => {
   );
   expect(founding.output).toContain(`manage port    127.0.0.1:${ports.manage}, no token, no TLS\n`);
   expect((await check(1, '--join', '127.0.0.1:9')).output).toContain(
-    'node 1 waits to be added to a cluster; it asks 127.0.0.1:9\n',
+    'node 1 waits to be added to a cluster; it sends a join request to 127.0.0.1:9\n',
   );
   expect(existsSync(dataDir)).toBe(false);
 });

@@ -168,7 +168,7 @@ test('no command selects a host by the name that its VM had at the enrollment', 
   ])
     expect(await run(line), line).toMatchObject({
       code: 3,
-      output: expect.stringContaining(`the name of the VM of ${twins.join(', ')}\n`),
+      output: expect.stringContaining(`a VM with that name is registered as ${twins.join(', ')}\n`),
     });
   expect(node.replica.version()).toBe(version);
   expect(await ok('host add web 10.0.0.5')).toContain('web is a new host, although');

@@ -82,7 +82,7 @@ hidden    all other paths                                  nothing allows them
 test('explain and get --as say that a host needs a session token', async () => {
   expect(await run('network', 'set', 'red', '--session', 'required')).toMatchObject({ code: 0 });
   const refusal =
-    /10.0.8.5@red: The client gets 401 without a session token .*: the network red has the session mode/;
+    /10.0.8.5@red: The client gets 401 without a session token .*, because the network red has the session mode/;
   expect((await run('explain', '10.0.8.5@red')).output).toMatch(refusal);
   expect((await run('get', '/self/config/port', '--as', '10.0.8.5@red')).output).toMatch(refusal);
 });
@@ -92,7 +92,7 @@ test('explain says why a host sees nothing', async () => {
     code: 0,
     output:
       '10.0.0.99 sees nothing: it has neither a /self mapping nor access rules.\n' +
-      'To add it, run metadctl host add NAME 10.0.0.99.\n',
+      'To register this address as a host, run metadctl host add NAME 10.0.0.99.\n',
   });
   expect((await run('explain', '10.0.0.11', '/self/typo')).output).toContain(
     'no key of its /self mapping leads to',

@@ -49,6 +49,8 @@ test('put is refused below a value that the credential may not remove', async ()
 test('below feature level 4, erase names the hidden values that stay', async () => {
   await admin().data.merge('/r/team/a', 'x');
   const { output } = await run(TOKEN, 'erase /r --yes');
-  expect(output).toContain('warning: the erase leaves 1 hidden value: /r; delete the whole branch first');
+  expect(output).toContain(
+    'warning: the erase leaves 1 hidden value: /r; delete the path with all its children first',
+  );
   expect(output).toContain('Hidden values were not erased.');
 });

@@ -132,7 +132,7 @@ test('an erase removes a hidden value from all files and from new backups', asyn
   await data().merge('/r/password/path', 'x');
   const { code, output } = await run('erase /r/password --yes');
   expect(code, output).toBe(0);
-  expect(output).toContain('It also removes 1 hidden value: /r/password.');
+  expect(output).toContain('The erase also removes 1 hidden value: /r/password.');
   expect(await data().get('/r')).toMatchObject({ value: { password: { path: 'x' } } });
   await data().delete('/r/password/path');
   expect(await everything()).not.toContain(secret);

@@ -37,7 +37,7 @@ test('the groups in etcd become networks', async () => {
   expect(await selfOf('10.0.1.5@green')).toEqual({ host: { zone: 'b' } });
   expect(await run(`etcd ${stores.address} --group red`)).toEqual({
     code: 3,
-    output: 'metadctl: etcd has no group red of the original Metad; it has blue, default\n',
+    output: 'metadctl: etcd has no group red of the original Metad; groups found: blue, default\n',
   });
 });
 

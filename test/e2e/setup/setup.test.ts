@@ -98,5 +98,5 @@ test('setup explains a mistake, and succeeds once it is corrected', LONG, async 
   );
   expect(lab.read(ONE, 'etc/metad/metad.yaml')).toContain('listen: ":8080"');
   await lab.ok(ONE, 'echo "log_level: loud" >> /etc/metad/metad.yaml');
-  expect(await fails('metadctl setup')).toMatch(/the node would not start: .*log_level/s);
+  expect(await fails('metadctl setup')).toMatch(/the node would not start with these settings: .*log_level/s);
 });

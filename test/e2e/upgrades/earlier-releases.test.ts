@@ -433,7 +433,7 @@ test(
       await lead(id);
       expect(await lease(id, `early-${id}`, id)).toEqual({ isRestricted: false, isUndone: false });
     }
-    expect((await run(2, 'put /a 1 --dry-run')).output).toContain('a release without previews');
+    expect((await run(2, 'put /a 1 --dry-run')).output).toContain('release cannot preview writes');
     await cluster.converged();
     expect(await rowsOf(1)).toEqual(await rowsOf(2));
 

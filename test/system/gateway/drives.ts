@@ -82,7 +82,7 @@ async function expectSetUp(vm: Vm): Promise<string> {
   expect.soft(files).toBe(`base of ${name};site of ${name};web of ${name};`);
   expect.soft(commands).toBe('base site web');
   const shown = await lan.onHypervisor(`metadctl host show ${vm.name}`);
-  expect.soft(shown).toMatch(/reboot: +unknown: the VM may boot from a cloud-init drive/);
+  expect.soft(shown).toMatch(/reboot: +unknown: the VM might boot from a cloud-init drive/);
   const [host = ''] = /vm-[\da-f]{12}/.exec(shown) ?? [];
   expect.soft(await lan.onHypervisor(`metadctl host known-hosts | grep ${host}`)).toContain(key);
   return host;

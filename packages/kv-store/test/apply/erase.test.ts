@@ -141,7 +141,7 @@ test('a copy replays large entries, waits for a backup, and is given up when the
   writeCommands(store, put('/other', '1'));
   store.compact(store.state.applied.index);
   expect(store.adoptCopy(copy)).toBe('behind');
-  await expect(copy.advance()).rejects.toThrow('the copy of the state database cannot catch up');
+  await expect(copy.advance()).rejects.toThrow('rewriting the state database into a new file failed');
 });
 
 test('a snapshot that is being sent keeps a node from finishing', async () => {

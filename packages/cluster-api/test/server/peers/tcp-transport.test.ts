@@ -232,7 +232,7 @@ describe('setPeers', () => {
     await until(() => expect(one.openLinks(2, 'dialled')).toBe(0));
     await until(() =>
       expect(one.eventsOf('linkRefused').at(-1)?.reason).toMatch(
-        /HTTP 409: .*member remove 2; .*add it with metadctl/,
+        /HTTP 409: .*member remove 2; .*add the node with metadctl/,
       ),
     );
   });

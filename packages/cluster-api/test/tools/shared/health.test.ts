@@ -499,7 +499,7 @@ test.for<[string, Situation, Said]>([
   [
     'a voter and a learner are unconfirmed copies',
     { all: { feature_level: 6 }, reports: { 3: { unconfirmed_copy_of: 1 }, 4: { unconfirmed_copy_of: 1 } } },
-    { 'warning comparison': /the snapshot that node 3 has installed/ },
+    { 'warning comparison': /the snapshot installed on node 3/ },
   ],
   [
     'nothing can confirm a copy below level 6',

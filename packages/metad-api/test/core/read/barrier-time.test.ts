@@ -57,7 +57,9 @@ test('/current considers the barrier time only with max_delay_ms', async () => {
   expect((await get('?max_delay_ms=150')).status).toBe(200);
   const slow = await get('?max_delay_ms=100');
   expect(slow.status).toBe(503);
-  expect(await slow.json()).toMatchObject({ reasons: ['this node is slow: its read barriers take 150 ms'] });
+  expect(await slow.json()).toMatchObject({
+    reasons: ['this node is slow: it needs 150 ms to confirm that its data is up to date'],
+  });
   for (const bad of ['0', '-1', '0.1', '60001', '1s'])
     expect((await get(`?max_delay_ms=${bad}`)).status).toBe(400);
 });

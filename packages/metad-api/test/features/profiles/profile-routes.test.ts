@@ -157,7 +157,7 @@ test('giving profiles to a host that boots from the data warns', async () => {
     data,
   });
   expect(await warnings({ patch: HOST, value: { profiles: ['base'] } })).toContainEqual(
-    expect.stringContaining('is ignored while one of its profiles'),
+    expect.stringContaining("is ignored while one of the host's profiles"),
   );
 });
 

@@ -19,7 +19,7 @@ test('each write of rules warns of a forbidding rule that loses', async () => {
     ['POST /v1/batch', { do: [{ put: '/v1/rule', value: { '::3': LOSING, '::4': LOSING } }] }, '::3'],
   ] as const)
     expect(await warningsFor(port, line, body), line).toEqual([
-      `${owner} can read "/roles/web/secret": forbid "/roles/*/secret" loses to allow "/roles/web", because an exact name takes precedence over "*"; add a rule that forbids the readable path`,
+      `${owner} can read "/roles/web/secret": the rule that forbids "/roles/*/secret" is overridden by the rule that allows "/roles/web", because an exact name takes precedence over "*"; add a rule that forbids the readable path`,
     ]);
 });
 

@@ -152,7 +152,9 @@ test('a dispute stops nobody, is tried again, and makes the comparison overdue',
   expect([world.node(1).outvoted, world.node(2).outvoted]).toEqual([[], []]);
   await world.start(3);
   await vi.advanceTimersByTimeAsync(MINUTE);
-  expect(world.node(2).outvoted).toEqual(['its rows at index 4 differ from those of nodes 1 and 3']);
+  expect(world.node(2).outvoted).toEqual([
+    'its database rows at log index 4 differ from those of nodes 1 and 3',
+  ]);
   expect(world.node(1).comparisons).toMatchObject({ last: { result: 'outvoted' }, isOverdue: false });
 });
 

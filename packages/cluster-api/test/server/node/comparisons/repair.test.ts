@@ -47,7 +47,7 @@ test('an outvoted node sets its state aside for good', () => {
 test('an outvoted node with a full disk tells its peers before it goes into quarantine', () => {
   expect(outvote({ isDiskFull: true })).toEqual([
     'tell the peers',
-    "it differs, and it can't repair itself: the disk is full",
+    'it differs, and the automatic repair failed: the disk is full',
     'suspend',
   ]);
 });
@@ -57,14 +57,17 @@ test.for([
     { isAutomatic: false },
     'auto_repair is off (to allow the repair, see docs/operations/incidents.md#a-quarantined-node)',
   ],
-  [{ repairedMinutesAgo: 59 }, 'it was repaired less than an hour ago, so check its disk and its memory'],
+  [
+    { repairedMinutesAgo: 59 },
+    'it was repaired less than an hour ago, and repeated damage suggests a faulty disk or memory',
+  ],
   [{ releases: ['0.6.0', '0.6.1'] }, 'the voters run different releases (0.6.0, 0.6.1)'],
 ] as const)(
   'with %j it keeps its state and goes into quarantine, unless an operator has decided',
   ([facts, why]) => {
     expect(outvote(facts as never)).toEqual([
       'tell the peers',
-      `it differs, and it does not repair itself: ${why}`,
+      `it differs, and the node will not repair itself: ${why}`,
     ]);
     expect(outvote({ ...(facts as object), trusted: 2 })).toEqual(REPAIRS);
   },

@@ -186,7 +186,7 @@ describe('the start of a learner', () => {
     const dataDir = newDirectory();
     const config = configOf(dataDir, '--invitation_file', file, '--listen_manage', ':9611');
     expect(describeNode(config, [])).toContain(
-      'joins the cluster ours as an invited learner; it dials voter-1:21001',
+      'joins the cluster ours as an invited learner; it connects to the voters at voter-1:21001',
     );
     expect(statSync(dataDir, { throwIfNoEntry: false })).toBeUndefined();
   });

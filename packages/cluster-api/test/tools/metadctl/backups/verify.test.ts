@@ -111,7 +111,7 @@ test('backups of different versions fail, and tell writes from damage', async ()
     '  data /a/4: only in two (written in between)',
   ]);
   expect(await failure(backup('three', 4, EDIT), one)).toEqual([
-    expect.stringContaining('1 difference that no write explains'),
+    expect.stringContaining('1 difference that the writes in between cannot explain'),
     '  data /a/2: differs',
     '  data /a/4: only in three (written in between)',
   ]);
@@ -135,7 +135,9 @@ test('a backup of a state file cannot be taken again, so the advice is to check 
     '  setting one: only in unsure.backup (perhaps written in between)',
     '  data /a/4: only in unsure.backup (written in between)',
   ]);
-  expect((await failure(last, salvage('wrong', EDIT)))[0]).toContain('1 difference that no write explains');
+  expect((await failure(last, salvage('wrong', EDIT)))[0]).toContain(
+    '1 difference that the writes in between cannot explain',
+  );
 });
 
 test('at most 100 differences are listed', async () => {

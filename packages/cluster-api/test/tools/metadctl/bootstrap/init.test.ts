@@ -115,7 +115,7 @@ test("a node's file is refused wherever it is cut off, but not for the habits of
 test('init uses an authority that exists, and refuses a certificate for another address', async () => {
   await run('cert ca --name Ours');
   await run('cert node --id 2 --address 192.0.2.77');
-  expect((await run('init 192.0.2.1 192.0.2.2')).output).toContain('node-2.crt is not for 192.0.2.2');
+  expect((await run('init 192.0.2.1 192.0.2.2')).output).toContain('node-2.crt is not valid for 192.0.2.2');
   expect(existsSync(at('node-1.crt'))).toBe(false);
   await run('init 192.0.2.1 192.0.2.77');
   expect(new X509Certificate(read('node-1.crt')).issuer).toBe('CN=Ours');

@@ -113,11 +113,17 @@ const WORKBOOK = Buffer.from('PK\x03\x04\x00\xffxl/workbook.xml', 'latin1');
 test.each<[string | Buffer, RegExp]>([
   [
     'Hostname,Host,IP\napp,kvm-a,10.2.0.5',
-    /:1: "Host", "Hostname" could each contain the host names; .*--name-column/,
+    /:1: the columns "Host", "Hostname" could each contain the host names; .*--name-column/,
   ],
-  ['VM,Host Name,IP\napp,kvm-a,10.2.0.5', /:1: "VM", "Host Name" could each contain the host names;/],
+  [
+    'VM,Host Name,IP\napp,kvm-a,10.2.0.5',
+    /:1: the columns "VM", "Host Name" could each contain the host names;/,
+  ],
   ['Name,Host,IP\n,kvm-a,10.2.0.5', /defines no .*:2: left out this row/],
-  ['Name,IP,Primary IP\napp,10.2.0.5,10.9.0.5', /:1: "IP", "Primary IP" have different .*--address-column/],
+  [
+    'Name,IP,Primary IP\napp,10.2.0.5,10.9.0.5',
+    /:1: the columns "IP", "Primary IP" have different .*--address-column/,
+  ],
   ['List\nRechner;Netz;Ort\napp;10.2.0.5;n', /:2: .*names of hosts among "Rechner", "Netz", "Ort"/],
   ['Name,BMC IP,OS\napp,10.2.0.5,bsd', /:1: .*there are addresses in "BMC IP"; choose with --address-column/],
   [

@@ -139,7 +139,7 @@ test.for<[string, string, InputFlags?]>([
     'the same network name, dv-1, as "dv 1" in',
     { ...FLAGS, fix_names: true },
   ],
-  ['a,10.0.0.5,,,,id\nb,10.0.0.6,,,,id/meta-data', 'gives b the instance-id of a'],
+  ['a,10.0.0.5,,,,id\nb,10.0.0.6,,,,id/meta-data', 'gives b the same instance-id as a'],
   [`a,10.0.0.5,,${'t'.repeat(256)},,`, 'A tenant name has up to 255'],
   ['a,10.0.0.5,,〃,,', 'instead of a ditto mark'],
   ['a,10.0.0.5,,,,missing.yaml', 'There is no file or folder'],

@@ -126,7 +126,11 @@ test.each([
   ['a.yaml', 'a: &a [*a]\n', /:1: .*alias/],
   ['a.yaml', '# nothing\n', /is empty/],
   ['a.yaml', Buffer.from('a: 1\nb: J\xfcrgen\n', 'latin1'), /:2: this is not UTF-8/],
-  ['user-data', '#cloud-config\npackages: [nginx]\n', /:1: .*--raw, or --format yaml/],
+  [
+    'user-data',
+    '#cloud-config\npackages: [nginx]\n',
+    /:1: .*--raw; to store each YAML key separately, add --format yaml/,
+  ],
   ['hosts.csv', 'name,ip\nweb-1,10.0.0.1\n', /metadctl apply .*--raw/],
   ['a.yaml', `a0: &a0 x\n${BOMB}`, /more than 500,000 values/],
   ['a.yaml', `a0: &a0 x\n${CHAIN}`, /more than 100 levels/],

@@ -19,7 +19,7 @@ test.for<[profile: object, network: object, warning: RegExp]>([
   [
     { ...having('user-data', 'packages:'), merge: true },
     CHOICE,
-    /tagged "web" loses "packages".*"base".*empty in the profile "web"/,
+    /tagged "web" loses "packages".*"base".*profile "web" overrides that list with an empty key/,
   ],
   [{ ...having('user-data', 'ntp:'), merge: true }, { enroll: ['base', 'web'] }, /"lan" loses "ntp"/],
   [{ ...having('user-data', 'packages: null\nruncmd:'), merge: true }, CHOICE, /^$/],

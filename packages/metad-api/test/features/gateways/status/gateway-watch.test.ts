@@ -355,7 +355,9 @@ describe('a key', () => {
     await cluster.manage('DELETE', '/v1/gateways/hv');
     cluster.restart(...NODES);
     await cluster.pass(TICK_MS);
-    const problems = [{ kind: 'key', message: 'still uses a revoked or expired key, at 10.0.0.1' }];
+    const problems = [
+      { kind: 'key', message: 'still uses a revoked or expired key in requests from 10.0.0.1' },
+    ];
     expect(await cluster.show('hv')).toMatchObject({ state: 'refused', removed: true, problems });
     cluster.running.clear();
     await cluster.pass(20_000);
