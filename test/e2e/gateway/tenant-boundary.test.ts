@@ -273,7 +273,7 @@ class Operator {
     const lost = await this.checks.run();
     // A gateway that waits after a restore does not serve what the cluster has assigned to it since.
     if (lost.length > 0 && !this.checks.views.get(gateway)?.isWaiting)
-      expect(output).toMatch(/the new file (does not have|moves) .*(red|blue)/);
+      expect(output).toMatch(/the new (configuration file does not have|file moves) .*(red|blue)/);
   }
 
   async #installKey(gateway: GatewayName, spec: string): Promise<string> {

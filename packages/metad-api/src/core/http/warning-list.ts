@@ -22,7 +22,7 @@ const MAX_CHARACTERS = 320;
 
 const MORE = advised(
   { message: 'there are more warnings' },
-  'metadctl host show lists the warnings about boot files',
+  'metadctl host show lists those of boot files',
   'listWarnings',
 );
 

@@ -72,7 +72,7 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
     )?.portFault;
     if (fault)
       throw new CommandError(
-        `${address}: the node is running, but a request to its manage port failed: ${fault}\nAllow connections from this machine to port 9611, and check that ${survey.keys} has the current manage-token.`,
+        `${address}: the node is running, but a request to its manage port failed: ${fault}\nOpen port 9611 for this machine, and check that ${survey.keys} has the current manage-token.`,
         EXIT.unavailable,
       );
   }
@@ -100,13 +100,10 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       ...open
         .filter(({ isUnreadable, isBarred }) => isUnreadable && !isBarred)
         .map(({ address }) => `The data at ${address} can't be read, and may be newer than the backup.`),
-      ...foreign.map(
-        (one) =>
-          `The node at ${one} does not use this cluster's keys, so it will not be retired (permanently stopped).`,
-      ),
+      ...foreign.map((one) => `The node at ${one} has other keys, so it will not be retired.`),
       ...silent.map(
         (one) =>
-          `${one} was not reached, so its node will not be retired (permanently stopped). It may have newer writes, and if the old nodes still run, there will be two clusters.`,
+          `${one} was not reached, so it will not be retired. It may have newer writes, and if the old nodes still run, there will be two clusters.`,
       ),
     ],
     steps: [
@@ -149,7 +146,7 @@ function quorumRefusal(survey: Survey, { restore }: ClusterRecord): CommandError
 function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup']): string | null {
   const { id, address, data, successor } = node;
   const name = `Node ${id} at ${address}`;
-  if (isLive) return `${name} might still be accepting writes. All writes since the backup will be lost.`;
+  if (isLive) return `${name} may still take writes. All of them since the backup will be lost.`;
   if (data === null) return null;
   const has = `${name} has version ${data.version}`;
   if (backup === undefined) return `${has}. Its writes since the backup will be lost.`;
@@ -158,7 +155,7 @@ function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup
   if (data.version > backup.version)
     return `${has}, but the backup has only version ${backup.version}. The writes in between will be lost.`;
   return data.version + data.unapplied > backup.version
-    ? `${has}, and Raft log entries that it has not applied yet. Any writes in those entries will be lost.`
+    ? `${has}, and further entries in its log. Any writes among them will be lost.`
     : null;
 }
 
@@ -190,7 +187,7 @@ export function planAbandon(survey: Survey, record: ClusterRecord) {
         : []),
       ...served.map(
         ({ address, data }) =>
-          `The new cluster has started at ${address} with version ${restore.version}, and has version ${data?.version} now. Its writes will be lost, and guests that have read from it will see the data version decrease.`,
+          `The new cluster has started at ${address} with version ${restore.version}, and has version ${data?.version} now. Its writes will be lost, and guests that have seen it will get lower versions.`,
       ),
       ...silentIn(survey).map((one) =>
         survey.nodes.some((node) => node.address === one && isNew(node))
