@@ -43,7 +43,7 @@ func TestATapThatWasHeldBeforeAnUpgradeIsPinnedToItsFirstNetwork(t *testing.T) {
 	m := newMachine(t)
 	m.domain("web", os.Getpid(), bridged(mac, "vnet0"))
 	m.discovery.Places = map[int]Place{10: {Problem: "handover", FirstNetwork: "lan", NewNetwork: "red"}}
-	m.expect(taps(tap(10, "vnet0", foreign)), "web unserved: handover; only if")
+	m.expect(taps(tap(10, "vnet0", foreign)), "web unserved: handover; first confirm")
 	m.discovery.Places = nil
 	m.expect(taps(tap(10, "vnet0", blue)), heldInLAN)
 }

@@ -254,7 +254,7 @@ describe('a change of voters', () => {
     await execute(addLearner(2, '127.0.0.1:2'));
     const outcome = await execute({ type: 'changeMembership', voters: [nodeId(1), nodeId(2)] });
     expect(outcome).toMatchObject({
-      error: { type: 'unreachable', message: expect.stringContaining('node 2 can') },
+      error: { type: 'unreachable', message: expect.stringContaining('node 2 did not catch up') },
     });
     expect(leader.node.status().membership.membership.configs).toEqual([[1]]);
   });
