@@ -1,4 +1,4 @@
-import { isList, isYamlMap, textOf, type Value, valueAt } from '../files/value.ts';
+import { isList, isYamlMap, Literal, textOf, type Value, valueAt } from '../files/value.ts';
 import { readYaml } from '../files/yaml-file.ts';
 import { typeByFirstLine } from './format.ts';
 import { findJinjaFaultLine, sampleOutput } from './jinja.ts';
@@ -104,10 +104,12 @@ function findArchiveFault(archive: Value): string | null {
   if (!isList(archive))
     return 'must be a list of entries with "type" and "content" after #cloud-config-archive';
   for (const [i, entry] of archive.slice(0, MAX_ENTRIES).entries()) {
+    // cloud-init skips an empty entry, and nothing is lost.
+    if (entry instanceof Literal && entry.text === '') continue;
     const text = textOf(valueAt(entry, 'content') ?? entry);
     if (text === undefined) return `has no text as the "content" of entry ${i + 1}`;
-    const type =
-      textOf(valueAt(entry, 'type'))?.toLowerCase() ?? typeByFirstLine(text) ?? 'text/cloud-config';
+    const declaredType = textOf(valueAt(entry, 'type'))?.split(';', 1)[0];
+    const type = declaredType?.toLowerCase() ?? typeByFirstLine(text) ?? 'text/cloud-config';
     if (type === 'text/part-handler') break;
     // cloud-init follows neither an archive nor an include from here.
     const fault = findCloudInitFault(/archive|include/.test(type) ? '' : type, text);

@@ -96,11 +96,15 @@ export function withRealType(part: MimePart): MimePart {
   return { ...part, type: typeByFirstLine(part.content.toString()) ?? part.type };
 }
 
-function findPartFault({ type, filename, content, isEncoded }: MimePart): string | null {
+function findPartFault({ type, filename, content, isEncoded, hasInvalidBase64 }: MimePart): string | null {
+  if (hasInvalidBase64)
+    return 'has characters outside of ASCII in its base64 text, so cloud-init may fail to decode it; encode the part again';
   const text = content.toString();
   if (GZIP_TYPE.test(type)) return 'is not valid gzip in base64, so cloud-init fails';
   if (text.trim() === '' || FOREIGN_TYPE.test(type)) return null;
   if (!isUtf8(content)) return NOT_UTF8;
+  if (/\P{ASCII}/u.test(type))
+    return 'has characters outside of ASCII in its Content-Type, so cloud-init may ignore the part; retype that header';
   if (type === 'text/x-shellscript') {
     if (/\.(?:ps1|cmd)$/i.test(filename ?? '')) return null;
     const fault = findWindowsFault(text);

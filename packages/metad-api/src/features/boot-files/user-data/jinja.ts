@@ -12,8 +12,11 @@ const TAG = new RegExp(
 );
 const BLOCK = /^(?:(?:if|for|macro|call|filter|block|with|autoescape)\b|set\b[^=]*$)/;
 const STATEMENT = /^(?:set|do|print|include|import|from|extends)$/;
+/** Only `endblock` may repeat a name. The other end tags take no arguments. */
+const TEXT_AFTER_END = /^end(?!block\b)\w*\W/;
 /** Nothing, a foreign character, an operator without an operand, or a key with a hyphen, which jinja takes for a minus. */
-const WRONG_CODE = /^$|[$@#?&`\\;^]|^[.|]|[.=]$|\.[.|]|\bds\.(?:[\w.]{1,200}-[a-z]|metadata)/;
+const WRONG_CODE =
+  /^$|[$@#?&`\\;^]|^[.|*/%~<>=!]|(?:[-+.*/%~<>=!]|\s(?:and|or|in|is))$|\.[.|]|\bds\.(?:[\w.]{1,200}-[a-z]|metadata)/;
 const OPERATOR_WORDS = /\b(?:is\s+(?:not\s+)?\w+|and|or|not|in|if|else)\b/g;
 /** cloud-init has only jinja's own filters, and none of Ansible's. */
 const UNKNOWN_FILTER =
@@ -22,7 +25,9 @@ const UNKNOWN_FILTER =
 /** Returns the line of the first mistake, or null. */
 export function findJinjaFaultLine(text: string): number | null {
   const open: { readonly name: string; readonly index: number }[] = [];
-  for (const { 1: literal, 2: expression, 3: statement, index } of text.matchAll(TAG)) {
+  // JavaScript treats a byte order mark as white space, but in a jinja tag it is as invalid as a question mark.
+  const tags = text.replaceAll('\ufeff', '?').matchAll(TAG);
+  for (const { 1: literal, 2: expression, 3: statement, index } of tags) {
     if (literal !== undefined) continue;
     const bare = (expression ?? statement ?? '').replace(STRING, 's');
     const code = bare.replace(/^[-+]|[-+]$/g, '').trim();
@@ -33,6 +38,7 @@ export function findJinjaFaultLine(text: string): number | null {
       /[\w)\]]\s+\w/.test(code.replace(/\bs(?:\s+s\b)+/g, 's').replace(OPERATOR_WORDS, '+'));
     if (!isBalanced || lacksOperator || WRONG_CODE.test(code) || UNKNOWN_FILTER.test(code))
       return lineOf(text, index);
+    if (statement !== undefined && TEXT_AFTER_END.test(code)) return lineOf(text, index);
     if (statement === undefined || (/^(?:else|elif)$/.test(name) && open.length > 0)) continue;
     if (BLOCK.test(code)) open.push({ name, index });
     else if (!STATEMENT.test(name) && name !== `end${open.pop()?.name}`) return lineOf(text, index);

@@ -8,6 +8,8 @@ export interface MimePart {
   readonly content: Buffer;
   /** Whether the content was written as base64 or quoted-printable. */
   readonly isEncoded: boolean;
+  /** Whether the part is declared as base64, but has characters outside of ASCII. `content` omits those characters. */
+  readonly hasInvalidBase64?: boolean;
 }
 
 const MAX_DEPTH = 8;
@@ -37,10 +39,12 @@ export function* mimeParts(text: string, depth = 0): Generator<MimePart | string
   else if (/^[a-z_]+:/m.test(headers) && type === 'text/cloud-config')
     yield 'has a part whose YAML is read as headers; put an empty line before it';
   else {
-    const decoded = decode(body, header('content-transfer-encoding').toLowerCase());
+    const encoding = header('content-transfer-encoding').toLowerCase();
+    const decoded = decode(body, encoding);
     const filename = parameter(header('content-disposition'), 'filename') ?? parameter(contentType, 'name');
     const isEncoded = decoded !== null && !/[\x80-\xff]/.test(body);
-    yield { type, filename, content: decoded ?? Buffer.from(body, 'latin1'), isEncoded };
+    const hasInvalidBase64 = encoding === 'base64' && !isEncoded;
+    yield { type, filename, content: decoded ?? Buffer.from(body, 'latin1'), isEncoded, hasInvalidBase64 };
   }
 }
 

@@ -30,6 +30,17 @@ test.for<[string, string | Buffer, string]>([
   ['YAML in the first line', '#cloud-config packages: [a]', 'needs a line break'],
   ['an archive that is a map', '#cloud-config-archive\na: 1', 'must be a list'],
   ['a wrong entry', '#cloud-config-archive\n- "a: 1"\n- " #!/bin/sh"', 'entry .number 2. that does not run'],
+  ['an entry without content', '#cloud-config-archive\n- type: text/cloud-config', 'has no text'],
+  [
+    'a no-break space after a type',
+    mime(part('text/x-shellscript\u00a0', SCRIPT)),
+    'ASCII in its Content-Type',
+  ],
+  [
+    'a BOM in base64',
+    mime(encoded('application/x-gzip', gzipSync(SCRIPT)).replace('H4sI', '\ufeffH4sI')),
+    'ASCII in its base64',
+  ],
   ['escaped line breaks', '#cloud-config\\npackages:\\n - a\\n', 'in place of its line breaks'],
   ['a script with escaped line breaks', '#!/bin/sh\\ndate\n', 'in place of its line breaks'],
   ['YAML after #include', '#include\nhttp://a/b\npackages: [a]\n', 'not a URL'],
@@ -107,6 +118,11 @@ test.for<[string, string | Buffer]>([
   ['a script that asks cloud-init', `${SCRIPT}cloud-init query -f '{{ v1.region }}'`],
   ['a boothook', `#cloud-boothook\n${SCRIPT}`],
   ['an archive', '#cloud-config-archive\n- "#!/bin/sh"\n- {type: text/cloud-config, content: "a: 1"}'],
+  ['an archive with an empty entry', '#cloud-config-archive\n- "#!/bin/sh"\n-'],
+  [
+    'an entry whose type has a parameter',
+    '#cloud-config-archive\n- {type: "text/cloud-config; charset=utf-8", content: "a: 1"}',
+  ],
   ['two branches', `${JINJA}${CONFIG}{% if a %}\nb: 1\n{% else %}\nb: 2\n{% endif %}\n`],
   ['two conditions', `${JINJA}${CONFIG}{% if a %}\nb: 1\n{% endif %}\n{% if c %}\nb: 2\n{% endif %}\n`],
   [
