@@ -66,14 +66,14 @@ func (r *Relay) observeDelay(n *node) {
 	if n.lastProbe.status == nil || n.state.Load().health == unused {
 		return
 	}
-	var others []time.Duration
+	var others []nodeDelay
 	for _, other := range r.nodes() {
 		if state := other.state.Load(); other != n && state.health == current && state.delay > 0 {
-			others = append(others, state.delay)
+			others = append(others, nodeDelay{state.delay, state.isSlow})
 		}
 	}
 	delay, wasSlow := n.delay(), n.slowness.isSlow
-	baseline := baselineOf(delay, others)
+	baseline := baselineOf(nodeDelay{delay, wasSlow}, others)
 	n.slowness = n.slowness.after(r.now(), delay, baseline, n.lastProbe.health != current)
 	if n.slowness.isSlow && !wasSlow {
 		r.log.Warn("a node is slow, so guests use other nodes first", "node", n.url, "delay", delay.Round(time.Millisecond),

@@ -22,11 +22,25 @@ const (
 	maxObservation = 1500 * time.Millisecond
 )
 
+// nodeDelay is a node's delay, and whether the node is already marked as slow.
+type nodeDelay struct {
+	delay  time.Duration
+	isSlow bool
+}
+
 // baselineOf returns the delay with which a node is compared, given the delays of that node and of the other current nodes.
 // With three or more nodes, the baseline is the second lowest delay. Guests therefore never crowd onto a single node, such as
 // the leader, whose read barriers are the fastest.
-func baselineOf(own time.Duration, others []time.Duration) time.Duration {
-	all := append([]time.Duration{own}, others...)
+func baselineOf(own nodeDelay, others []nodeDelay) time.Duration {
+	all := []time.Duration{own.delay}
+	for _, other := range others {
+		// A node that is marked as slow may have a low delay only because its guests have left. It must not make the nodes that
+		// now serve those guests look slow, or a busy cluster would have every node marked and every long poll sent again.
+		if other.isSlow && !own.isSlow {
+			other.delay = max(other.delay, own.delay)
+		}
+		all = append(all, other.delay)
+	}
 	slices.Sort(all)
 	if len(all) >= 3 {
 		return all[1]

@@ -17,7 +17,8 @@ func verdictChanges(seed uint64, delays func(second int, isSlow bool) []int) (ch
 			return time.Duration(ms*(800+random.IntN(400))) * time.Microsecond
 		})
 		own := all[0].Abs()
-		next := s.after(time.Unix(int64(second), random.Int64N(2e8)), own, baselineOf(own, all[1:]), all[0] < 0)
+		others := mapSlice(all[1:], func(delay time.Duration) nodeDelay { return nodeDelay{delay: delay} })
+		next := s.after(time.Unix(int64(second), random.Int64N(2e8)), own, baselineOf(nodeDelay{own, s.isSlow}, others), all[0] < 0)
 		if next.isSlow != s.isSlow {
 			changes = append(changes, second)
 		}
@@ -94,5 +95,59 @@ func TestTheVerdictDoesNotFlap(t *testing.T) {
 		if len(got) < 40 || len(got) > 52 {
 			t.Errorf("seed %d: a node that is slow only with guests changed at %v", seed, got)
 		}
+	}
+}
+
+// observeCluster passes one heartbeat of each node to a relay every second, and returns the nodes that are marked as slow after
+// each second. `delayMs` returns a node's barrier time.
+func observeCluster(t *testing.T, size, seconds int, delayMs func(second, node int, isSlow bool) int) (marked [][]int) {
+	var nodes []*fakeNode
+	for range size {
+		nodes = append(nodes, startNode(t, "a", protocol))
+	}
+	r := newRelay(t, nodes...)
+	for second := range seconds {
+		r.now = func() time.Time { return time.Unix(int64(second), 0) }
+		var slow []int
+		for i, n := range r.configured {
+			n.roundTrip = time.Millisecond
+			r.setState(n, resultOf(Status{Name: "hv1", Current: true, BarrierMs: new(uint32(delayMs(second, i, n.slowness.isSlow)))}))
+			if n.state.Load().isSlow {
+				slow = append(slow, i)
+			}
+		}
+		marked = append(marked, slow)
+	}
+	return marked
+}
+
+func TestTwoNodesStayInUseWhenLoadMakesNodesSlow(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		busyMs := make([]int, 3+random.IntN(5))
+		marked := observeCluster(t, len(busyMs), 600, func(second, node int, isSlow bool) int {
+			if second%30 == 0 {
+				busyMs[node] = 20 << random.IntN(7)
+			}
+			if isSlow {
+				return 2
+			}
+			return busyMs[node]
+		})
+		if most := slices.Max(mapSlice(marked, func(slow []int) int { return len(slow) })); most == 0 || most > len(busyMs)-2 {
+			t.Errorf("seed %d: up to %d of %d nodes were marked as slow", seed, most, len(busyMs))
+		}
+	}
+}
+
+func TestDistantNodesReplaceANearbyNodeThatBecomesSlow(t *testing.T) {
+	marked := observeCluster(t, 5, 120, func(second, node int, _ bool) int {
+		if node == 0 && second >= 100 {
+			return 800
+		}
+		return []int{2, 2, 100, 100, 100}[node]
+	})
+	if before, after := marked[99], marked[113]; !slices.Equal(before, []int{2, 3, 4}) || !slices.Equal(after, []int{0}) {
+		t.Errorf("got the slow nodes %v before the fault, and %v after it", before, after)
 	}
 }
