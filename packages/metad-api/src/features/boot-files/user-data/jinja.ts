@@ -14,13 +14,15 @@ const BLOCK = /^(?:(?:if|for|macro|call|filter|block|with|autoescape)\b|set\b[^=
 const STATEMENT = /^(?:set|do|print|include|import|from|extends)$/;
 /** Only `endblock` may repeat a name. The other end tags take no arguments. */
 const TEXT_AFTER_END = /^end(?!block\b)\w*\W/;
-/** Nothing, a foreign character, an operator without an operand, or a key with a hyphen, which jinja takes for a minus. */
-const WRONG_CODE =
-  /^$|[$@#?&`\\;^]|^[.|*/%~<>=!]|(?:[-+.*/%~<>=!]|\s(?:and|or|in|is))$|\.[.|]|\bds\.(?:[\w.]{1,200}-[a-z]|metadata)/;
+const INVALID_CHARACTER = /[$@#?&`\\;^]/;
+const MISSING_OPERAND = /^[.|*/%~<>=!]|(?:[-+.*/%~<>=!]|\s(?:and|or|in|is))$|\.[.|]/;
+/** A key with a hyphen, which jinja reads as a minus sign, or `ds.metadata` in place of `ds.meta_data`. */
+const MISSPELLED_KEY = /\bds\.(?:[\w.]{1,200}-[a-z]|metadata)/;
 const OPERATOR_WORDS = /\b(?:is\s+(?:not\s+)?\w+|and|or|not|in|if|else)\b/g;
 /** cloud-init has only jinja's own filters, and none of Ansible's. */
 const UNKNOWN_FILTER =
   /\|(?!\s*(?:abs|attr|batch|capitalize|center|count|d|default|dictsort|e|escape|filesizeformat|first|float|forceescape|format|groupby|indent|int|items|join|last|length|list|lower|map|max|min|pprint|random|reject|rejectattr|replace|reverse|round|safe|select|selectattr|slice|sort|string|striptags|sum|title|tojson|trim|truncate|unique|upper|urlencode|urlize|wordcount|wordwrap|xmlattr)\b)/;
+const MISTAKES = [INVALID_CHARACTER, MISSING_OPERAND, MISSPELLED_KEY, UNKNOWN_FILTER];
 
 /** Returns the line of the first mistake, or null. */
 export function findJinjaFaultLine(text: string): number | null {
@@ -36,7 +38,7 @@ export function findJinjaFaultLine(text: string): number | null {
     const lacksOperator =
       expression !== undefined &&
       /[\w)\]]\s+\w/.test(code.replace(/\bs(?:\s+s\b)+/g, 's').replace(OPERATOR_WORDS, '+'));
-    if (!isBalanced || lacksOperator || WRONG_CODE.test(code) || UNKNOWN_FILTER.test(code))
+    if (code === '' || !isBalanced || lacksOperator || MISTAKES.some((pattern) => pattern.test(code)))
       return lineOf(text, index);
     if (statement !== undefined && TEXT_AFTER_END.test(code)) return lineOf(text, index);
     if (statement === undefined || (/^(?:else|elif)$/.test(name) && open.length > 0)) continue;
