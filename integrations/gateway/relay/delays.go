@@ -66,14 +66,22 @@ func (r *Relay) observeDelay(n *node) {
 	if n.lastProbe.status == nil || n.state.Load().health == unused {
 		return
 	}
-	var others []nodeDelay
+	delay, wasSlow := n.delay(), n.slowness.isSlow
+	var others []time.Duration
 	for _, other := range r.nodes() {
-		if state := other.state.Load(); other != n && state.health == current && state.delay > 0 {
-			others = append(others, nodeDelay{state.delay, state.isSlow})
+		state := other.state.Load()
+		if other == n || state.health != current || state.delay == 0 {
+			continue
+		}
+		// An idle node must not make the nodes that have taken its guests look slow. Otherwise the gateway would mark every node of
+		// a busy cluster, and add to the load by sending all long polls again.
+		if !wasSlow && other.slowness.mayBeIdle() {
+			others = append(others, max(state.delay, delay))
+		} else {
+			others = append(others, state.delay)
 		}
 	}
-	delay, wasSlow := n.delay(), n.slowness.isSlow
-	baseline := baselineOf(nodeDelay{delay, wasSlow}, others)
+	baseline := baselineOf(delay, others)
 	n.slowness = n.slowness.after(r.now(), delay, baseline, n.lastProbe.health != current)
 	if n.slowness.isSlow && !wasSlow {
 		r.log.Warn("a node is slow, so guests use other nodes first", "node", n.url, "delay", delay.Round(time.Millisecond),

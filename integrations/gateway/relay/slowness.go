@@ -22,25 +22,11 @@ const (
 	maxObservation = 1500 * time.Millisecond
 )
 
-// nodeDelay is a node's delay, and whether the node is already marked as slow.
-type nodeDelay struct {
-	delay  time.Duration
-	isSlow bool
-}
-
 // baselineOf returns the delay with which a node is compared, given the delays of that node and of the other current nodes.
 // With three or more nodes, the baseline is the second lowest delay. Guests therefore never crowd onto a single node, such as
 // the leader, whose read barriers are the fastest.
-func baselineOf(own nodeDelay, others []nodeDelay) time.Duration {
-	all := []time.Duration{own.delay}
-	for _, other := range others {
-		// A node that is marked as slow may have a low delay only because its guests have left. It must not make the nodes that
-		// now serve those guests look slow, or a busy cluster would have every node marked and every long poll sent again.
-		if other.isSlow && !own.isSlow {
-			other.delay = max(other.delay, own.delay)
-		}
-		all = append(all, other.delay)
-	}
+func baselineOf(own time.Duration, others []time.Duration) time.Duration {
+	all := append([]time.Duration{own}, others...)
 	slices.Sort(all)
 	if len(all) >= 3 {
 		return all[1]
@@ -58,9 +44,17 @@ type slowness struct {
 	observedAt, recoveredAt time.Time
 	// The latest delays, newest first. They span more than slowAfter.
 	recent [7]time.Duration
+	// The latest delay that reached the threshold.
+	lastSlowDelay time.Duration
 	// wasStale tells whether the node was stale at the last observation. hasReturned tells whether the node has gone from stale
 	// to current since it was last fast.
 	wasStale, hasReturned bool
+}
+
+// mayBeIdle tells whether the node is marked as slow and its delay has since dropped, perhaps only because its guests have left.
+// This is false for a distant node, whose delay stays the same.
+func (s slowness) mayBeIdle() bool {
+	return s.isSlow && s.recent[0] < s.lastSlowDelay/2
 }
 
 // after returns the state after one more observation.
@@ -71,6 +65,9 @@ func (s slowness) after(now time.Time, delay, baseline time.Duration, isStale bo
 	s.observedAt, s.wasStale = now, isStale
 	copy(s.recent[1:], s.recent[:])
 	s.recent[0] = delay
+	if delay >= threshold {
+		s.lastSlowDelay = delay
+	}
 	switch {
 	case s.isSlow && (delay >= threshold || isStale):
 		s.evidence = 0

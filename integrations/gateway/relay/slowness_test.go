@@ -17,8 +17,7 @@ func verdictChanges(seed uint64, delays func(second int, isSlow bool) []int) (ch
 			return time.Duration(ms*(800+random.IntN(400))) * time.Microsecond
 		})
 		own := all[0].Abs()
-		others := mapSlice(all[1:], func(delay time.Duration) nodeDelay { return nodeDelay{delay: delay} })
-		next := s.after(time.Unix(int64(second), random.Int64N(2e8)), own, baselineOf(nodeDelay{own, s.isSlow}, others), all[0] < 0)
+		next := s.after(time.Unix(int64(second), random.Int64N(2e8)), own, baselineOf(own, all[1:]), all[0] < 0)
 		if next.isSlow != s.isSlow {
 			changes = append(changes, second)
 		}
@@ -140,14 +139,30 @@ func TestTwoNodesStayInUseWhenLoadMakesNodesSlow(t *testing.T) {
 	}
 }
 
-func TestDistantNodesReplaceANearbyNodeThatBecomesSlow(t *testing.T) {
-	marked := observeCluster(t, 5, 120, func(second, node int, _ bool) int {
-		if node == 0 && second >= 100 {
+func TestDistantNodesDoNotKeepGuestsOnASlowNearbyNode(t *testing.T) {
+	// The fault is constant, or pauses too often for the distant nodes to recover.
+	for _, slowSeconds := range []int{11, 8} {
+		marked := observeCluster(t, 5, 200, func(second, node int, _ bool) int {
+			if node == 0 && second >= 100 && (second-100)%11 < slowSeconds {
+				return 800
+			}
+			return []int{2, 2, 100, 100, 100}[node]
+		})
+		isUnmarked := func(slow []int) bool { return !slices.Contains(slow, 0) }
+		if !slices.Equal(marked[99], []int{2, 3, 4}) || slices.ContainsFunc(marked[105:], isUnmarked) {
+			t.Errorf("slow for %d of 11 seconds: got the slow nodes %v", slowSeconds, marked[99:])
+		}
+	}
+}
+
+func TestASecondSlowNodeIsMarkedOnceTheFirstHasRecovered(t *testing.T) {
+	marked := observeCluster(t, 3, 120, func(second, node int, _ bool) int {
+		if node == second/100 {
 			return 800
 		}
-		return []int{2, 2, 100, 100, 100}[node]
+		return 2
 	})
-	if before, after := marked[99], marked[113]; !slices.Equal(before, []int{2, 3, 4}) || !slices.Equal(after, []int{0}) {
-		t.Errorf("got the slow nodes %v before the fault, and %v after it", before, after)
+	if !slices.Equal(marked[108], []int{0}) || !slices.Equal(marked[112], []int{1}) {
+		t.Errorf("got the slow nodes %v", marked[99:])
 	}
 }
