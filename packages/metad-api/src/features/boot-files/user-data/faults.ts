@@ -104,7 +104,7 @@ function findPartFault({ type, filename, content, isEncoded, hasInvalidBase64 }:
   if (text.trim() === '' || FOREIGN_TYPE.test(type)) return null;
   if (!isUtf8(content)) return NOT_UTF8;
   if (/\P{ASCII}/u.test(type))
-    return 'has characters outside of ASCII in its Content-Type, so cloud-init may ignore the part; retype that header';
+    return 'has characters outside of ASCII in its Content-Type, so cloud-init may ignore the part; remove those characters, which may be invisible';
   if (type === 'text/x-shellscript') {
     if (/\.(?:ps1|cmd)$/i.test(filename ?? '')) return null;
     const fault = findWindowsFault(text);

@@ -27,7 +27,8 @@ const MISTAKES = [INVALID_CHARACTER, MISSING_OPERAND, MISSPELLED_KEY, UNKNOWN_FI
 /** Returns the line of the first mistake, or null. */
 export function findJinjaFaultLine(text: string): number | null {
   const open: { readonly name: string; readonly index: number }[] = [];
-  // JavaScript treats a byte order mark as white space, but in a jinja tag it is as invalid as a question mark.
+  // JavaScript treats a byte order mark as white space, but jinja rejects it in a tag. Replace it with a
+  // character that INVALID_CHARACTER matches.
   const tags = text.replaceAll('\ufeff', '?').matchAll(TAG);
   for (const { 1: literal, 2: expression, 3: statement, index } of tags) {
     if (literal !== undefined) continue;
