@@ -109,7 +109,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
               the metadata port
   old-gateways  the same with 2,000 guests, and with gateways or nodes of release 0.6.0
-  agent-fleet  30,000 agents behind 300 gateways: idle, woken, and while nodes fail, compared with release 0.7.0
+  agent-fleet  30,000 agents behind 300 gateways: idle, woken, and while nodes fail, compared with release 0.8.0
   gateway-learners  reads through gateways with and without three learners, each node with a tenth of a core
   idle-gateways  the CPU that 1,000 gateways with 100 NICs cost each node while nothing changes
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
@@ -133,8 +133,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
   console     opening a branch, listing and finding hosts in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
-  release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release 0.7.0
-  boot-storm  the CPU of three nodes while 10,000 guests boot, on the plain port and behind gateways, compared with release 0.7.0
+  release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release 0.8.0
+  boot-storm  the CPU of three nodes while 10,000 guests boot, on the plain port and behind gateways, compared with release 0.8.0
   learners    10, 50 and 100 invited learners that join three voters at once: join time, links, the leader's CPU,
               and the time until a write wakes a waiter on the last one; needs 16 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
