@@ -29,10 +29,12 @@ export function handOverGateways({
   serveStream,
 }: HandOver): GatewayReceiver {
   const { metadata, manage } = connections;
-  const serveInTurns = inTurns(serveStream);
+  let connectionCount = 0;
+  const serveInTurns = inTurns(serveStream, () => connectionCount);
   return {
     begin(socket) {
       if (!metadataPort.isAccepting) return false;
+      connectionCount += 1;
       manage.release(socket);
       metadataPort.adopt(socket);
       metadata.addHandshake(socket);
