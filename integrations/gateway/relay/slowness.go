@@ -51,8 +51,8 @@ type slowness struct {
 	wasStale, hasReturned bool
 }
 
-// mayBeIdle tells whether the node is marked as slow and its delay has since dropped, perhaps only because its guests have left.
-// This is false for a distant node, whose delay stays the same.
+// mayBeIdle tells whether the node is marked as slow and its delay is less than half of lastSlowDelay, perhaps because
+// its guests have left. This is false for a distant node, whose delay stays the same.
 func (s slowness) mayBeIdle() bool {
 	return s.isSlow && s.recent[0] < s.lastSlowDelay/2
 }

@@ -11,8 +11,8 @@ const MAX_PER_TURN = 128;
  *
  * Node.js accepts only one connection per port in each turn. If every turn were full, the gateways that reconnect to a
  * restarted node would time out in the kernel's queue, and so would their retries. Therefore, while `countConnections`
- * keeps rising, a full turn is followed by turns without guest requests. That pause lasts at most as long as the full
- * turn did, so that a flood of connections cannot starve the guests.
+ * keeps rising, a full turn is followed by turns without guest requests. That pause ends once it has lasted as long as
+ * the full turn did, so that a flood of connections cannot starve the guests.
  */
 export function inTurns(
   handler: (request: GatewayStream) => void,
