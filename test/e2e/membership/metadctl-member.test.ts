@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ManagedCluster } from '../../../packages/metad-api/src/client/managed-cluster.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
@@ -70,6 +70,26 @@ test('promote says that it waits for a stopped learner', async () => {
   await waitUntil(() => promote.log.includes("node 3 can't be reached; waiting"), 'the warning');
   await cluster.start(3);
   expect(await promote.exited).toMatchObject({ code: 0 });
+});
+
+test('slow responses from before a node connected cause no warning', async () => {
+  const [members, now] = [ManagedCluster.prototype.members, performance.now.bind(performance)];
+  let [reads, skippedMs] = [0, 0];
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + skippedMs);
+  vi.spyOn(ManagedCluster.prototype, 'members').mockImplementation(async function (
+    this: ManagedCluster,
+    options,
+  ) {
+    const found = await members.call(this, options);
+    // The first read precedes the addition of the node.
+    if (++reads > 3) return found;
+    skippedMs += 4000;
+    return { ...found, asked: { ...found.asked, links: { ...found.asked.links, 3: false } } };
+  });
+  const added = await member('add', 3, cluster.node(3).addr, '--learner');
+  expect(added).toEqual({ code: 0, output: 'node 3 is a voter and has all data\n' });
+  expect(reads).toBeGreaterThan(3);
 });
 
 // All machines return with new addresses. The nodes cannot find each other, so no leader can correct the

@@ -204,15 +204,19 @@ export class MemberChanges {
    * before a node gets a vote.
    */
   async #waitUntilCaughtUp(id: number): Promise<boolean> {
-    let progressAt = performance.now();
+    let stalledSince: number | undefined;
+    let previousViewAt = 0;
     let hasWarned = false;
     const last = await this.#until((view) => {
       const member = expectMember(view, id);
       if (hasCaughtUp(member) || isLeaderStatusHidden(view)) return null;
       const { isConnected, lag, status } = member;
       const isBlocked = isStuck(member) || status?.sync_fault || status?.disk_short;
-      if (isConnected && !isBlocked) progressAt = performance.now();
-      const stalledMs = performance.now() - progressAt;
+      const now = performance.now();
+      stalledSince = isConnected && !isBlocked ? undefined : (stalledSince ?? now);
+      // A slow response may be outdated on arrival. It proves only that the stall lasted until the request was sent.
+      const stalledMs = previousViewAt - (stalledSince ?? now);
+      previousViewAt = now;
       if (!isConnected && !hasWarned && stalledMs > CONNECT_MS) {
         hasWarned = true;
         hideProgress();
