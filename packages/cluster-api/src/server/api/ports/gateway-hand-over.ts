@@ -29,12 +29,10 @@ export function handOverGateways({
   serveStream,
 }: HandOver): GatewayReceiver {
   const { metadata, manage } = connections;
-  let connectionCount = 0;
-  const serveInTurns = inTurns(serveStream, () => connectionCount);
+  const serveInTurns = inTurns(serveStream);
   return {
     begin(socket) {
       if (!metadataPort.isAccepting) return false;
-      connectionCount += 1;
       manage.release(socket);
       metadataPort.adopt(socket);
       metadata.addHandshake(socket);

@@ -50,6 +50,13 @@ export interface PortOptions {
   readonly limits: Pick<NodeLimits, 'headerTimeoutMs' | 'requestTimeoutMs'>;
 }
 
+let acceptedCount = 0;
+
+/** Returns how many connections all ports of this thread have accepted. These ports share one event loop. */
+export function countAccepted(): number {
+  return acceptedCount;
+}
+
 /** Opens an HTTP port. All ports of a node are created here. Rejects with a ListenError when the address can't be used. */
 export async function listen(options: PortOptions): Promise<ServerPort> {
   const { upgrades, connections } = options;
@@ -63,6 +70,9 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
   const [serve] = server.listeners('connection');
   const secure = secureConnections(server, options);
   if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket, options.network));
+  server.on('connection', () => {
+    acceptedCount += 1;
+  });
   const port = new ServerPort(server, { ...options, secure, serve: (socket) => serve?.call(server, socket) });
   const take = requestListener(port, options, declined);
   server.on('request', (request, response) => {

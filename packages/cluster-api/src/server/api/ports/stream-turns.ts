@@ -1,4 +1,5 @@
 import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal';
+import { countAccepted } from './listener.ts';
 import { runStreamInScope } from './request-scope.ts';
 
 /** With empty caches, this many requests take about a tenth of a second. */
@@ -9,14 +10,14 @@ const MAX_PER_TURN = 128;
  * node fails, its gateways move thousands of long polls at once. Handling them in one turn would block this node's
  * heartbeats and read barriers for seconds, and the gateways would then fail over from this node too.
  *
- * Node.js accepts only one connection per port in each turn. If every turn were full, the gateways that reconnect to a
- * restarted node would time out in the kernel's queue, and so would their retries. Therefore, while `countConnections`
+ * Node.js accepts only one connection per port in each turn. If every turn were full, the connections of gateways and
+ * other clients would time out in the kernel's queue, and so would their retries. Therefore, while `countConnections`
  * keeps rising, a full turn is followed by turns without guest requests. That pause ends once it has lasted as long as
  * the full turn did, so that a flood of connections cannot starve the guests.
  */
 export function inTurns(
   handler: (request: GatewayStream) => void,
-  countConnections: () => number,
+  countConnections: () => number = countAccepted,
 ): (request: GatewayStream) => void {
   const queue: GatewayStream[] = [];
   let handled = 0;

@@ -1,6 +1,10 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Connections } from '../../../../src/server/api/ports/connections.ts';
+import { listen } from '../../../../src/server/api/ports/listener.ts';
 import { inTurns } from '../../../../src/server/api/ports/stream-turns.ts';
 
 test('a flood is handled in turns and in order, without abandoned requests, and after probes', async () => {
@@ -50,3 +54,24 @@ test.each([
     expect(acceptedBeforeTurn).toEqual(expected);
   },
 );
+
+test('a flood does not keep a real port from accepting its waiting connections', async () => {
+  const port = await listen({
+    setting: 'listen',
+    address: { host: '127.0.0.1', port: 0 },
+    handler: vi.fn(),
+    connections: new Connections(1000),
+    limits: { headerTimeoutMs: 10_000, requestTimeoutMs: 60_000 },
+  });
+  onTestFinished(() => port.close(0));
+  let [handled, accepted] = [0, 0];
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => handled);
+  onTestFinished(() => clock.mockRestore());
+  port.server.on('connection', () => (accepted += 1));
+  for (let i = 0; i < 40; i += 1) connect(port.number, '127.0.0.1').on('error', vi.fn());
+  await once(port.server, 'connection');
+  const take = inTurns(() => (handled += 1));
+  for (let i = 0; i < 1280; i += 1) take({ stream: {}, headers: {} } as GatewayStream);
+  while (handled < 1280) await nextTurn();
+  expect(accepted).toBe(40);
+});
