@@ -1810,7 +1810,7 @@ components:
           type: array
           items:
             type: string
-          description: The mapping keys (up to 16) under which this reader sees the requested data in /self
+          description: "Where the requested data appears for this reader (a host, address or range): up to 16 keys under /self"
         rule:
           type:
             - string

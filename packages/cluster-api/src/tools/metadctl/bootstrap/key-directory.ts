@@ -159,7 +159,7 @@ export class KeyDirectory {
       if (!this.has('ca.key'))
         throw new CommandError(
           `${holder.address} needs a new certificate, but ${this.shown('ca.key')} is missing. Restore that file. ` +
-            'If it is lost, use only machines that already have a node, and then follow "CA rotation" (docs/operations/certificates.md)',
+            'If the file is lost, you can use only machines that already have a valid node certificate until you replace the CA, as described in "CA rotation" (docs/operations/certificates.md)',
         );
       const own =
         renewal?.inUse && this.accepts(renewal.inUse)

@@ -44,7 +44,9 @@ const READER = z
       .describe('The path of one value that the reader can see. Null if the reader sees only boot files'),
     keys: z
       .array(z.string())
-      .describe('The mapping keys (up to 16) under which this reader sees the requested data in /self'),
+      .describe(
+        'Where the requested data appears for this reader (a host, address or range): up to 16 keys under /self',
+      ),
     rule: z
       .string()
       .nullable()
