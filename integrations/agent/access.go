@@ -35,7 +35,7 @@ func (t *target) accessError() error {
 		case s.state.Access == client.AccessForbidden:
 			return errForbidden
 		case s.state.Access == client.AccessRange && registration.Exists():
-			return fmt.Errorf("this machine is no longer a registered host; to use the metadata of its address range instead, remove %s and send SIGHUP", registration.File)
+			return fmt.Errorf("this machine is no longer a registered host; to use the metadata of its address range instead, remove %s and send SIGHUP to metad-agent", registration.File)
 		}
 	}
 	return nil

@@ -195,7 +195,7 @@ func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 		a.log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
 	}
 	if t.DecimalMode != "" {
-		a.log.Warn("a mode without a leading zero is decimal, as in confd", "file", t.Name,
+		a.log.Warn("a mode without a leading zero is decimal, as in confd; add the zero if you meant octal file permissions", "file", t.Name,
 			"mode", t.DecimalMode, "gives", fmt.Sprintf("%04o", *t.Mode), "write", `mode = "0`+t.DecimalMode+`"`)
 	}
 	return t

@@ -76,7 +76,7 @@ func (a *Agent) maybePostpone(r *reload, dest string) bool {
 	}
 	r.release()
 	r.hasQuickRetry, a.retries = false, max(a.retries, stops-2)
-	a.finish(&r.task, &failure{client.Reload, fmt.Errorf("reload_cmd is postponed, because the agent was stopped during %d attempts in a row and none succeeded", stops)})
+	a.finish(&r.task, &failure{client.Reload, fmt.Errorf("reload_cmd is postponed and will be retried after a delay: in %d attempts in a row, the agent was told to stop while the command was running, and the command did not succeed; check whether it restarts the agent", stops)})
 	a.logFailure(&r.task, "dest", dest)
 	return true
 }

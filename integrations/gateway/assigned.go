@@ -83,6 +83,6 @@ func (a AssignmentStatus) print(table io.Writer) {
 	}
 	if len(a.Waiting) > 0 {
 		printRow(table, "waiting:", "the gateway is connected to a different cluster, for example after a restore, and keeps its previous assignment; "+
-			"correct the cluster's assignment with `metadctl gateway assign`, or see what `metadctl gateway assign NAME --accept --dry-run` would change")
+			"if the cluster's assignment is wrong, correct it with `metadctl gateway assign`; to make the gateway use it as it is, first see what `metadctl gateway assign NAME --accept --dry-run` would change")
 	}
 }

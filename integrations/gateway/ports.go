@@ -102,7 +102,7 @@ func factsOf(nics []discovery.NIC) map[string]relay.Facts {
 func (p *ports) add(nic discovery.NIC, facts relay.Facts) error {
 	if nic.NeedsGroup {
 		if err := topology.SetGroup(nic.Index, topology.GuardedGroup); err != nil {
-			return fmt.Errorf("can't move the tap into the device group that the guard's nftables rules protect: %w", err)
+			return fmt.Errorf("can't move the tap into the device group that the gateway's nftables rules protect: %w", err)
 		}
 	}
 	mac, _ := net.ParseMAC(nic.MAC)

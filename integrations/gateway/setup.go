@@ -66,7 +66,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	found := warnings(t, c.Networks)
 	for _, link := range t.Links {
 		if c.ManagedBridges.Match(link.Name) && hasRecipe(t, config.Network{Bridge: link.Name}) {
-			found = append(found, "the HAProxy recipe (metad-guests) is active on the managed bridge "+link.Name+", and the gateway blocks the recipe's traffic")
+			found = append(found, "the HAProxy recipe (metad-guests, the older way to serve VMs) is active on the managed bridge "+link.Name+", and the gateway blocks the recipe's traffic")
 		}
 	}
 	// A missing or damaged file has nothing to keep.
@@ -87,8 +87,8 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		return slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Name == port.Network && hasRecipe(t, n) })
 	})
 	if replacesRecipe && !options.Force {
-		return errors.New("running VMs would lose the metadata that they now get through the HAProxy recipe (metad-guests); " +
-			"add the NICs listed above to their hosts, or pass --force")
+		return errors.New("running VMs would lose the metadata that they now get through the HAProxy recipe (metad-guests, the older way to serve VMs); " +
+			"add the NICs listed above to their VMs' host records in metad, or pass --force")
 	}
 	if len(losses) > 0 && !options.Force && options.Confirm != nil && !options.Confirm("Install the file anyway?") {
 		return errors.New("setup was canceled; nothing has changed")
@@ -96,7 +96,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	if err := install(c); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "Installed %s, and started the gateway. `metad-gateway status` lists its ports.\n", config.DefaultPath)
+	fmt.Fprintf(out, "Installed %s, and started the gateway. `metad-gateway status` lists the NICs that it serves.\n", config.DefaultPath)
 	return nil
 }
 
@@ -216,7 +216,7 @@ func printPlan(out io.Writer, ports []Port) (withoutMetadata []Port) {
 		}
 	}
 	if len(withoutMetadata) > 0 {
-		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(withoutMetadata))
+		fmt.Fprintf(out, "Running NICs that get no metadata: %d. A gateway identifies a VM by the MAC address of its NIC, not by its IP address.\n", len(withoutMetadata))
 		fmt.Fprintln(out, "In a network with enrollment, a VM is registered as a host when it next requests its cloud-init files. In other networks, register each VM with `metadctl host add`.")
 	}
 	return withoutMetadata

@@ -132,7 +132,7 @@ func warnings(t *topology.Topology, networks []config.Network) []string {
 		case bridge.Kind != "bridge":
 			found = append(found, fmt.Sprintf("the device %s of the network %s is not a Linux bridge", network.Bridge, network.Name))
 		case hasRecipe(t, network):
-			found = append(found, fmt.Sprintf("the HAProxy recipe (metad-guests@%s) is active, and the gateway blocks its DHCP server: "+
+			found = append(found, fmt.Sprintf("the HAProxy recipe (metad-guests@%s, the older way to serve VMs) is active, and the gateway blocks its DHCP server: "+
 				"move the guests to another DHCP server and remove the recipe before their leases expire", network.Bridge))
 		}
 	}

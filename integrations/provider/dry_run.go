@@ -157,7 +157,7 @@ func (l *lifecycle) checkSuccessor(ctx context.Context, prior, successor object)
 	}
 	if successor[l.key] == nil {
 		return fmt.Errorf("the resource was not removed, because the %s of its replacement is not known yet. "+
-			"Run `tofu untaint` for it, or first apply the resources that it depends on, with -target", l.key)
+			"Run `tofu untaint` to keep the resource, or first apply the resources that the replacement depends on, with -target", l.key)
 	}
 	if err := l.dryRun(ctx, plannedWrite{config: successor, prior: prior, isNew: true}); err != nil {
 		// %v, not %w: a preview writes nothing, so the caller must not see ErrUnknownOutcome.

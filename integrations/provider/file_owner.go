@@ -94,7 +94,7 @@ func (o fileOwner) plan(config, prior object, a adopted) (computed object, warni
 	}
 	subject := place{o.tree, asString(prior["name"])}
 	if config["merge"] == nil && prior["merge"] == true {
-		warnings = append(warnings, fmt.Sprintf("%s still merges its boot files, because removing the attribute does not reset it; to turn merging off, set merge = false", subject))
+		warnings = append(warnings, fmt.Sprintf("%s still merges its boot files with those of earlier profiles, because removing the merge attribute does not reset the setting; to turn merging off, set merge = false", subject))
 	}
 	if a.keepsFiles(config) && len(asObject(prior[checksumsAttributeName])) > 0 {
 		computed[checksumsAttributeName] = prior[checksumsAttributeName]

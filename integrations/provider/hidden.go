@@ -26,7 +26,7 @@ const hiddenAttributeName = "hidden_sha256"
 var hiddenAttribute = schema.MapAttribute{
 	Computed: true, ElementType: types.StringType,
 	Description: "The hidden values in the data, by path. A value is hidden from guests while keys exist below its path. " +
-		"Each entry is a random token that changes with the value. Changing the data deletes the hidden values",
+		"Each entry contains a random string in place of the value, and the string changes when the value does. Changing the data deletes the hidden values",
 }
 
 // withholdChecksums replaces the checksums of hidden values with random tokens. A plan prints the attribute, and with a checksum

@@ -59,7 +59,7 @@ var hostSchema = schema.Schema{
 		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant or OpenStack project that owns the host"},
 		"mapping":  mappingAttribute,
 		"rules":    rulesAttribute,
-		"session":  schema.StringAttribute{Optional: true, Description: `Whether the host must send session tokens: "off", "reported" or "required". Default: the network's setting`},
+		"session":  schema.StringAttribute{Optional: true, Description: `Whether the host must send session tokens: "off", "reported" (reads without a token are served, but recorded) or "required". Default: the network's setting`},
 		"identity": schema.SingleNestedAttribute{
 			Optional: true, Description: "Allows the host to request identity tokens (JWTs that identify it to other services)",
 			Attributes: map[string]schema.Attribute{
@@ -80,7 +80,7 @@ var hostSchema = schema.Schema{
 // a host.
 func checkHostName(name string) error {
 	if _, err := netip.ParseAddr(name); err == nil || !hostName.MatchString(name) || strings.Trim(name, ".-") == "" {
-		return fmt.Errorf(`%q is not a host name; expected up to 253 letters, digits, ".", "_" and "-" that are not an address`, name)
+		return fmt.Errorf(`%q is not a host name; expected up to 253 letters, digits, ".", "_" and "-". An IP address is not allowed as a name`, name)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (l optionalList) addTo(document object, c change) error {
 func keptListWarnings(config, prior object) (warnings []string) {
 	for _, l := range optionalLists {
 		if kept := l.itemsOf(prior[l.name]); config[l.name] == nil && len(kept) > 0 {
-			warnings = append(warnings, fmt.Sprintf("the host %q keeps its %s: %s; to remove them, set %s = []", prior["name"], l.plural, strings.Join(kept, ", "), l.name))
+			warnings = append(warnings, fmt.Sprintf("the host %q keeps its %s: %s; omitting the attribute leaves them unchanged; to remove them, set %s = []", prior["name"], l.plural, strings.Join(kept, ", "), l.name))
 		}
 	}
 	return warnings

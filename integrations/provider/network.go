@@ -27,7 +27,7 @@ var networkKind = kind{
 			"name":    keyAttribute(`Name of the network. Addresses without @NETWORK belong to the network "default"`),
 			"proxies": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "Addresses and ranges of the proxies that may send requests on behalf of the network's clients"},
 			"max_lag": schema.NumberAttribute{Optional: true, Description: "Maximum replication lag, in seconds, at which a node still serves the network's clients"},
-			"session": schema.StringAttribute{Optional: true, Description: `Whether the network's clients must send session tokens: "off", "reported" or "required"`},
+			"session": schema.StringAttribute{Optional: true, Description: `Whether the network's clients must send session tokens: "off", "reported" (reads without a token are served, but recorded) or "required"`},
 			"neutron": falseByDefault("Whether OpenStack's metadata proxy may send requests on behalf of the network's hosts"),
 			"reports": falseByDefault("Whether the network's hosts may report that they have booted, and post their SSH host keys and password"),
 			"hold_unregistered": schema.BoolAttribute{
@@ -36,7 +36,7 @@ var networkKind = kind{
 			},
 			"enroll": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				Description: "Profiles with which a new VM behind a gateway is automatically registered (enrolled) as a host. " +
+				Description: "Turns on enrollment: each new VM behind a gateway is automatically registered as a host, and gets the profiles in this list. " +
 					"Later profiles take precedence. An empty list turns enrollment off. If omitted, the provider does not manage this setting",
 			},
 			"enroll_choices": schema.ListAttribute{
@@ -129,7 +129,7 @@ func importedNetwork(id string) object {
 func planNetwork(config, prior object, _ adopted) (computed object, warnings []string, err error) {
 	for _, s := range optionalSettings {
 		if kept := prior[s.attribute]; config[s.attribute] == nil && kept != nil && kept != "" && fmt.Sprint(kept) != s.reset {
-			warnings = append(warnings, fmt.Sprintf("the network %q keeps its setting %s; to reset it, set %[2]s = %s", prior["name"], s.attribute, s.reset))
+			warnings = append(warnings, fmt.Sprintf("the network %q keeps its setting %s although the attribute was removed; to reset the setting, set %[2]s = %s", prior["name"], s.attribute, s.reset))
 		}
 	}
 	return nil, warnings, nil

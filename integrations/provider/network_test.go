@@ -37,7 +37,7 @@ func TestANetworkManagesEnrollmentOnlyWithTheAttributes(t *testing.T) {
 		"a tenant and FQDNs":  {nil, object{"tenant": "red", "enroll_fqdn": true}, `{"enrollFqdn":true,"maxLag":null,"neutron":false,"proxies":[],"reports":false,"session":null,"tenant":"red"}`, ""},
 		"no tenant":           {object{"tenant": ""}, object{"tenant": ""}, "", ""},
 		"turned off":          {object{"enroll": list("base web")}, object{"enroll": list("")}, `{"enroll":[],"maxLag"`, ""},
-		"the attribute goes":  {object{"enroll": list("base web")}, nil, `{"maxLag"`, "keeps its setting enroll; to reset it, set enroll = []"},
+		"the attribute goes":  {object{"enroll": list("base web")}, nil, `{"maxLag"`, "keeps its setting enroll although the attribute was removed; to reset the setting, set enroll = []"},
 		"an unset one goes":   {object{"hold_unregistered": false}, nil, `{"maxLag"`, ""},
 		"the attribute comes": {nil, object{"hold_unregistered": true}, `{"holdUnregistered":true,"maxLag"`, ""},
 	} {

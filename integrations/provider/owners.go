@@ -142,7 +142,7 @@ func (o *owners) claim(places []place, by *owner) error {
 		if p.tree == inData {
 			advice = "Put this data into one resource, or use paths that do not overlap"
 		}
-		return fmt.Errorf("%s overlaps with %s of another resource, so each apply would undo the other. %s", p, other.after, advice)
+		return fmt.Errorf("%s overlaps with %s of another resource, so the two resources would overwrite each other on each apply. %s", p, other.after, advice)
 	}
 	for {
 		p, other := o.removed.find(places, func(other *owner) bool { return other != by && !other.hasRemoved })

@@ -86,7 +86,7 @@ func (l *lifecycle) ignoresAll(config object) bool {
 // planCreation plans a new resource, or the second half of a replacement. In that case, `self.prior` is the replaced resource.
 func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, config object, resp *resource.ModifyPlanResponse) error {
 	if self.prior != nil && !plain.IsKnown(config[l.key]) {
-		return fmt.Errorf("this resource would replace %s, but its %s is not known yet, "+
+		return fmt.Errorf("this resource would replace %s, but the new %s is not known yet, "+
 			"and so can't be checked before the old resource is removed. First apply the resources that it depends on, with -target", self.before, l.key)
 	}
 	if err := l.checkNewKey(config); err != nil {

@@ -117,7 +117,7 @@ func TestThePlanRefusesNamesThatANodeWouldRefuse(t *testing.T) {
 		{hostKind, hostNamed("_Web.1-", nil), ""},
 		{hostKind, hostNamed("web", nil, "10.0.0.1@Red"), "not the name of a network"},
 		{hostKind, hostNamed("web", nil, "10.0.0.1@Red", plain.Unknown{}), "not the name of a network"},
-		{hostKind, hostNamed("web", object{"a/b": plain.Unknown{}}), "is not a single name"},
+		{hostKind, hostNamed("web", object{"a/b": plain.Unknown{}}), "is not a single path segment"},
 		{hostKind, object{"name": "web", "networks": []any{""}}, "not the name of a network"},
 		{networkKind, object{"name": "-red"}, "not the name of a network"},
 		{rangeKind, object{"range": "10.0.0.0/8@"}, "not the name of a network"},
@@ -232,7 +232,7 @@ func TestAStateHasNoChecksumOfAHiddenValue(t *testing.T) {
 func TestAForcedReplacementNeedsAKnownKey(t *testing.T) {
 	plan := start(t, newCannedNode(t, object{"/v1/data/a": "1"}))
 	plan.refreshAndPlan(&instance{kind: dataKind, state: storedAt("/a"), config: dataAt(plain.Unknown{}), isForced: true})
-	expectText(t, "errors", plan.errors, "its path is not known yet, and so can't be checked before the old resource is removed")
+	expectText(t, "errors", plan.errors, "the new path is not known yet, and so can't be checked before the old resource is removed")
 }
 
 func TestASavedPlanHasNoWriteOnlyFile(t *testing.T) {

@@ -46,7 +46,7 @@ func writeProfile(ctx context.Context, api *client.Manage, c change) (writeResul
 	if c.wanted == nil && client.HasStatus(err, http.StatusConflict) {
 		// If a host or a network has referred to the profile, OpenTofu starts its update only after this removal, so a retry can't help.
 		// Only create_before_destroy reverses that order, and a provider can't set it.
-		err = fmt.Errorf("%w. If this configuration already removes the profile from those hosts or networks, first apply them with -target=metad_host.LABEL or -target=metad_network.LABEL, "+
+		err = fmt.Errorf("%w. If this configuration already removes the profile from those hosts or networks, first apply only those resources with -target=metad_host.LABEL or -target=metad_network.LABEL, "+
 			"and then apply again. To remove a profile in one apply, the profile must already have been applied with `lifecycle { create_before_destroy = true }`", err)
 	}
 	return result, err

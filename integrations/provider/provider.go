@@ -44,7 +44,7 @@ func (metadProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *p
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"endpoints":  schema.ListAttribute{Optional: true, ElementType: types.StringType, Description: "Addresses of the nodes' manage ports, each as HOST:PORT or a URL (env: METADCTL_ENDPOINTS)"},
 		"context":    text("Name of a saved metadctl context to take the connection settings from (env: METADCTL_CONTEXT)"),
-		"token":      schema.StringAttribute{Optional: true, Sensitive: true, Description: "The manage token, or the token of a credential"},
+		"token":      schema.StringAttribute{Optional: true, Sensitive: true, Description: "The cluster's manage token, or a token created with metadctl token create"},
 		"token_file": text("File with the token (env: METADCTL_TOKEN_FILE)"),
 		"ca":         text("File with the CA certificates for verifying the nodes (env: METADCTL_CA)"),
 		"cert":       text("File with a client certificate, instead of a token (env: METADCTL_CERT)"),

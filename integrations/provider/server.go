@@ -54,7 +54,7 @@ func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResou
 			resp.Diagnostics = append(resp.Diagnostics, &tfprotov6.Diagnostic{
 				Severity: tfprotov6.DiagnosticSeverityWarning, Attribute: tftypes.NewAttributePathWithSteps(path.Steps()[:1]),
 				Summary: "OpenTofu may have rounded a large number",
-				Detail:  `A result such as pow(2, 64) is stored with zeros for its last digits. To store them all, write format("%.0f", pow(2, 64)).`,
+				Detail:  `A result such as pow(2, 64) is stored with zeros for its last digits. To store the exact number, write format("%.0f", pow(2, 64)).`,
 			})
 		}
 	}

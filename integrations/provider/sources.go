@@ -81,7 +81,7 @@ func (*hostSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *d
 	resp.Schema.Description = "Reads a host, and what its guest reported after booting. The reported attributes are null until the guest sends them"
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"name":               schema.StringAttribute{Required: true, Description: "Name of the host"},
-		"wait_for":           schema.StringAttribute{Optional: true, Description: `Wait until the host has reported its "boot" or its "password"`},
+		"wait_for":           schema.StringAttribute{Optional: true, Description: `What to wait for: "boot" (the guest reports that it has booted) or "password" (the guest posts its Windows password)`},
 		"timeout":            schema.StringAttribute{Optional: true, Description: `Time limit for wait_for. Default: "10m"`},
 		"id":                 text("The id of the host. A host that is removed and added again gets a new id"),
 		"instance_id":        text("The instance-id for cloud-init"),

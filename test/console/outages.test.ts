@@ -64,7 +64,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.go('#/guests');
     await tab.sees(/^Node 2: /);
     await tab.sees('may have sent requests to an unreachable node');
-    await tab.sees('the expiry dates on node 2, node 3 are not known');
+    await tab.sees('the expiry dates of certificates and credentials on node 2, node 3 are not known');
     await tab.go('#/hosts/db-1');
     await tab.page.reload();
     await tab.sees('db-1.shop.internal');

@@ -21,7 +21,10 @@ describe("the console's words", () => {
     [{ parameter: 'search' }, 'wrong'],
     [{ parameter: 'limit' }, 'limit: wrong'],
     [{ advice: 'wait' }, 'wrong; wait'],
-    [{ advice: 'API', remedy: 'takeOver' }, 'wrong; release the address first, or take it over'],
+    [
+      { advice: 'API', remedy: 'takeOver' },
+      'wrong; remove the address from its current owner first, or take it over',
+    ],
     [{ advice: 'API', remedy: 'overwrite' }, 'wrong; choose below whether to overwrite the later change'],
     [
       { advice: 'API', remedy: 'expose' },

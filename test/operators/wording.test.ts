@@ -40,7 +40,7 @@ test('host bind and undo name their own flags', async () => {
   await site.must('put /a 2', 'host edit web --allow /a');
   for (const flags of ['', ' --dry-run'])
     expect((await runReworded(site, `host bind web 10.0.0.1${flags}`)).output).toBe(
-      'metadctl: 10.0.0.1 belongs to the host "db"; release it first, or take it over (--take-over)\n',
+      'metadctl: 10.0.0.1 belongs to the host "db"; release the address first, or reassign it with --take-over\n',
     );
   expect((await runReworded(site, `undo ${deleted} --yes`)).output).toContain(
     '/a has changed after this version; add --overwrite to undo it anyway',

@@ -102,7 +102,7 @@ func makeMap(items ...any) (map[string]any, error) {
 	for ; len(items) > 0; items = items[2:] {
 		key, isText := items[0].(string)
 		if !isText || len(items) == 1 {
-			return nil, fmt.Errorf("expected a string key followed by a value at %v", items[0])
+			return nil, fmt.Errorf("expected a string key followed by a value, but the key %v is not a string or has no value", items[0])
 		}
 		made[key] = items[1]
 	}

@@ -217,7 +217,7 @@ func attach(in *invocation) (err error) {
 		return usagef("--vm: the name is longer than %d bytes", maxVMNameBytes)
 	}
 	if a.Network != "" && !config.IsNetworkName(a.Network) {
-		return usagef("--network: %q is not the name of a network", a.Network)
+		return usagef("--network: %q is not a valid network name", a.Network)
 	}
 	device, err := findDevice(a.Tap)
 	if err != nil {

@@ -81,7 +81,7 @@ func TestTheFileWinsInEachSpelling(t *testing.T) {
 	}
 	m.offer("a", 1, on("red", "aware", 1, 0), on("red", "tnv20", 0, 0), on("red", "br0", 0, 0), on("red", "tn", 0, 0),
 		on("red", "tn-later", 0, 0), on("lan", "aware", 0, 0), on("a@b", "tn", 0, 0))
-	m.expect(`- - - red {a 1 [] [red on br0 is ignored, because managed_bridges in the gateway's configuration file does not match this bridge "a@b" is not the name of a network ` +
+	m.expect(`- - - red {a 1 [] [red on br0 is ignored, because managed_bridges in the gateway's configuration file does not match this bridge "a@b" is not a valid network name ` +
 		`red on aware:1 is ignored, because the gateway's configuration file already has the network lan on this bridge or VLAN red on tnv20 is ignored, because the gateway's configuration file already has the network dmz on this bridge or VLAN] []}`)
 }
 

@@ -148,9 +148,9 @@ func (c *Config) Check() error {
 func (n Network) Check(earlier ...Network) error {
 	switch {
 	case !IsNetworkName(n.Name):
-		return fmt.Errorf("%q is not the name of a network", n.Name)
+		return fmt.Errorf("%q is not a valid network name", n.Name)
 	case n.Bridge != "" && !deviceName.MatchString(n.Bridge):
-		return fmt.Errorf("%q is not the name of a bridge", n.Bridge)
+		return fmt.Errorf("%q is not a valid bridge name", n.Bridge)
 	case n.VLAN < 0 || n.VLAN > 4094:
 		return fmt.Errorf("vlan %d of the network %s is not between 1 and 4094", n.VLAN, n.Name)
 	}

@@ -77,9 +77,9 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 		if !slices.ContainsFunc(networks, func(n config.Network) bool { return n.Name == nic.Network }) {
 			nic.MarkUnserved("the gateway has no network %s in its configuration file, and no network is assigned to this tap's bridge", nic.Network)
 		} else if master, exists := t.ByIndex(link.Master); exists && master.Kind != "bridge" && master.Kind != "vrf" {
-			nic.MarkUnserved("the guard's nftables rules can't protect a tap on %s; put the tap on a Linux bridge, or on no bridge", master.Name)
+			nic.MarkUnserved("the gateway's nftables rules can't protect a tap on %s; put the tap on a Linux bridge, or on no bridge", master.Name)
 		} else if link.Group != 0 && link.Group != topology.GuardedGroup {
-			nic.MarkUnserved("the guard's nftables rules can't protect a tap in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
+			nic.MarkUnserved("the gateway's nftables rules can't protect a tap in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
 		}
 	}
 	return true

@@ -215,7 +215,7 @@ func TestAnAttachmentHoldsForOneDevice(t *testing.T) {
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web", Network: "lan"})
 	m.expect(taps(tap(10, "fc0", 0)), "web "+mac+"@lan")
 	m.expect(taps(tap(10, "fc0", blue)), "web unserved: the tap was attached with --network lan, but its bridge belongs to the network blue")
-	m.expect(taps(tap(10, "fc0", ovs)), "web unserved: the guard's nftables rules can't protect a tap on ovs-system")
+	m.expect(taps(tap(10, "fc0", ovs)), "web unserved: the gateway's nftables rules can't protect a tap on ovs-system")
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web", Network: "green"})
 	m.expect(taps(tap(10, "fc0", 0)), "web unserved: the gateway has no network green")
 }

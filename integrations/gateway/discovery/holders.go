@@ -49,7 +49,7 @@ func (h holders) markDuplicates(nics []NIC, isIncomplete bool) holders {
 		} else if holder != nic.Index {
 			nics[i].MarkUnserved("%s already uses this MAC address in the network %s", byIndex[holder].Tap, nic.Network)
 			if byIndex[holder].NewNetwork != "" {
-				nics[i].Reason += "; that tap is not served because its network changed, but keeps the MAC address until its VM stops or the tap is served in another network"
+				nics[i].Reason += "; that tap is not served because its network changed, but the MAC address stays reserved for it until its VM stops or the tap is served in another network"
 			}
 		}
 	}

@@ -130,7 +130,7 @@ func (f Folders) listProxmox(files map[string]vmParser, only string) error {
 		err = fmt.Errorf("%s is empty", f.Proxmox)
 	}
 	if err != nil {
-		return fmt.Errorf("can't read Proxmox's nodes: %w; check that pve-cluster runs", err)
+		return fmt.Errorf("can't list the nodes of the Proxmox cluster: %w; check that pve-cluster runs", err)
 	}
 	for _, node := range nodes {
 		if only != "" && node.Name() != only {

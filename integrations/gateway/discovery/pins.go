@@ -35,7 +35,7 @@ func loadPins(runFolder string) (p pins, err error) {
 		err = json.Unmarshal(text, &p)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("can't read %s, so each tap is pinned to the current network of its bridge: %w", path, err)
+		return nil, fmt.Errorf("can't read %s, which records the network that each tap was plugged into, so each tap is assumed to belong to the current network of its bridge: %w", path, err)
 	}
 	return p, nil
 }

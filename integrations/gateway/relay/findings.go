@@ -42,8 +42,8 @@ func (r *Relay) findings() (found findings) {
 		case n.isPreferred && state.health == down && hasLasted && n.identity.Role == invited:
 			// Only the gateway can report this, because the cluster does not track a learner after its removal.
 			found.warnings = append(found.warnings, "the preferred learner "+n.url+
-				" no longer responds; if it is gone, replace it with `metadctl gateway assign --prefer`, "+
-				"or with `metad-gateway prefer` if it is set in the configuration file")
+				" no longer responds; if it is gone, choose another preferred node with `metadctl gateway assign --prefer`, "+
+				"or with `metad-gateway prefer` if the preference is set in the configuration file")
 		}
 	}
 	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {
@@ -79,7 +79,7 @@ func (f findings) equals(other findings) bool {
 func (r *Relay) Warnings() (warnings []string) {
 	found := r.findings()
 	if len(found.otherClusters) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the nodes belong to several clusters, and the gateway uses the cluster with the highest version; these voters belong to another cluster: %s",
+		warnings = append(warnings, fmt.Sprintf("the nodes belong to several clusters, and the gateway uses the cluster with the highest data version; these voters belong to another cluster: %s",
 			strings.Join(found.otherClusters, ", ")))
 	}
 	for _, one := range found.unreachable {

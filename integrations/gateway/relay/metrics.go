@@ -61,7 +61,7 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	fmt.Fprintf(w, "%s %d\n", name, m.failovers.Load())
 	name = begin("older_responses_total", "counter", "Responses with an older version than the same NIC had already received, because no node had newer data.")
 	fmt.Fprintf(w, "%s %d\n", name, m.belowMark.Load())
-	name = begin("handshakes_total", "counter", "TLS connections that were opened for guests and probes.")
+	name = begin("handshakes_total", "counter", "TLS connections that the gateway opened to nodes, for guests' requests and for health checks.")
 	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")
 	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())
@@ -73,7 +73,7 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 		}
 		fmt.Fprintf(w, "%s{node=%q} %d\n", name, n.url, value)
 	}
-	name = begin("node_delay_seconds", "gauge", "Read barrier latency that a node reports, plus the gateway's round-trip time to the node.")
+	name = begin("node_delay_seconds", "gauge", "Time that a node reports it needs to confirm that its data is current (a read barrier), plus the gateway's round-trip time to the node.")
 	for _, n := range r.nodes() {
 		if delay := n.state.Load().delay; delay > 0 {
 			fmt.Fprintf(w, "%s{node=%q} %g\n", name, n.url, delay.Seconds())

@@ -167,7 +167,7 @@ type refusal struct {
 }
 
 var (
-	tooManyConnections = refusal{status: 429, reason: "connections", text: "this machine has too many open connections"}
+	tooManyConnections = refusal{status: 429, reason: "connections", text: "this machine has too many open connections to the metadata service"}
 	tooManyRequests    = refusal{status: 429, reason: "rate", text: "this machine sends too many requests"}
 	badMethod          = refusal{status: 405, reason: "method", text: "the method must be GET, HEAD, OPTIONS, POST or PUT"}
 	badTarget          = refusal{status: 400, reason: "target", text: "the path must begin with a slash, and be percent-encoded ASCII"}

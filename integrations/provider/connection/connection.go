@@ -177,7 +177,7 @@ func (s Settings) nodes(hasToken bool) ([]string, error) {
 			return nil, fmt.Errorf("endpoints: expected HOST:PORT or http(s)://HOST:PORT, not %q", text)
 		}
 		if hasToken && node.Scheme == "http" && !isLoopback(node.Hostname()) && (s.Insecure == nil || !*s.Insecure) {
-			return nil, fmt.Errorf("%s: the token would be sent unencrypted; use https://, or set insecure", text)
+			return nil, fmt.Errorf("%s: the token would be sent unencrypted; use https://, or set insecure = true to allow this", text)
 		}
 		hasTLS = hasTLS || node.Scheme == "https"
 		nodes = append(nodes, text)

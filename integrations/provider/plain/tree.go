@@ -53,7 +53,7 @@ func Stored(value any) (any, error) {
 // CheckName refuses a name that is not exactly one segment of a path.
 func CheckName(name string) error {
 	if name == "" || name == "." || name == ".." || strings.Contains(name, "/") {
-		return fmt.Errorf(`%q is not a single name; expected one that has no "/", and is not empty, "." or ".."`, name)
+		return fmt.Errorf(`%q is not a single path segment; expected a name that has no "/", and is not empty, "." or ".."`, name)
 	}
 	return nil
 }

@@ -285,7 +285,7 @@ function checkLogHas(dataDir: string, log: LogStore, applied: LogId): void {
   const logged = applied.index === compacted.index ? compacted : log.logId(applied.index);
   if (logged?.term !== applied.term) {
     const what = `entry ${applied.index} has term ${logged?.term} in log.db and term ${applied.term} in ${name}`;
-    throw mismatch(dataDir, `${what}: the files are from different nodes or times`);
+    throw mismatch(dataDir, `${what}: the files are from different nodes, or were copied at different times`);
   }
 }
 

@@ -250,7 +250,7 @@ test.for<[string, (store: Store) => unknown, (directory: string) => void, string
         join(directory, 'state.db'),
         'DROP VIEW seal; UPDATE state SET applied_index = 20, applied_term = 2',
       ),
-    'from different nodes or times',
+    'from different nodes, or were copied at different times',
   ],
   [
     'there is only a later state',

@@ -106,7 +106,10 @@ function moveNodes(present: Membership, addresses: ReadonlyMap<NodeId, string>):
 }
 
 function invitedHasNoAddress(node: NodeId): MembershipRefusal {
-  return { type: 'conflict', message: `node ${node} is an invited learner, which has no address` };
+  return {
+    type: 'conflict',
+    message: `node ${node} is an invited learner, which has no address: it joined with an invitation, and opens all its connections itself`,
+  };
 }
 
 function withNode(present: Membership, node: NodeId, record: NodeRecord): Membership {
@@ -129,7 +132,10 @@ function setVoters(present: Membership, voters: readonly NodeId[]): ChangedMembe
     const record = present.nodes.get(node);
     if (record === undefined) return { type: 'learnerNotFound', node };
     if (record.invitation !== undefined)
-      return { type: 'conflict', message: `node ${node} is an invited learner, which can't vote` };
+      return {
+        type: 'conflict',
+        message: `node ${node} is an invited learner, which can't vote: a node that joins with an invitation stays read-only`,
+      };
   }
   const [old = []] = present.configs;
   const same = old.length === next.length && next.every((node) => old.includes(node));

@@ -62,7 +62,7 @@ export function guestFlows(stage: Stage): void {
       ASKING.filter((_, i) => statuses[i] === 401).map((n) => `${network}-${n}`),
     );
     await tab.shows(tab.rows('Hosts').locator('.state').first(), [
-      'refused a session token is required, and none is sent',
+      'refused a session token is required, but the guest sent none',
     ]);
     await tab.sees(`alice changed the network ${network} (session tokens)`);
     await look();

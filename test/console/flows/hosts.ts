@@ -212,7 +212,7 @@ export function hostFlows(stage: Stage): void {
     await colleague.submit('Save');
     await tab.button('Review changes').click();
     await tab.shows(tab.dialog.getByText(/^Somebody else/), [
-      'Somebody else has changed the addresses meanwhile. With both changes, the host has 10.0.0.22, 10.0.0.23.',
+      'Somebody else has changed the addresses meanwhile. After their change and yours, the host has 10.0.0.22, 10.0.0.23.',
       'Somebody else has changed the key cluster meanwhile. Your change replaces theirs.',
     ]);
     await tab.submit('Save');

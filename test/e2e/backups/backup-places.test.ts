@@ -96,7 +96,7 @@ test('a share is one place under any path, and the folder below its mount point 
   expect(await run('backup', folder, '--every', '1d')).toEqual(
     ended(
       0,
-      `the last recorded backup is missing from this folder or bucket: ${before?.location}; if this folder is on a share`,
+      `the last recorded backup is missing from this folder or bucket: ${before?.location}; if this folder is on a network share`,
     ),
   );
   expect(await places()).toMatchObject([{ name: share, time: before?.time }, { name: `${share}#2` }]);

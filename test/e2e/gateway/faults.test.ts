@@ -126,7 +126,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     test('by refusing a tap that it could not guard', async () => {
       await run('ip link set fc0 group 7');
       await expect(run(`metad-gateway attach fc0 --mac ${MACS.left} --network lan`)).rejects.toThrow(
-        "not served: the guard's nftables rules can't protect a tap in the device group 7",
+        "not served: the gateway's nftables rules can't protect a tap in the device group 7",
       );
       expect(await run('metad-gateway detach fc0; ip link show fc0')).toContain('group 7');
     });

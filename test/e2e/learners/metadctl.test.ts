@@ -87,7 +87,9 @@ test('an invited learner is not promoted, replaced or moved', async () => {
   ] as const)
     expect(await through(1, line)).toEqual({
       code: 1,
-      output: expect.stringContaining(`metadctl: node ${id} is an invited learner, which ${reason}`),
+      output: expect.stringContaining(
+        `metadctl: node ${id} is an invited learner (a read-only node that has joined with an invitation), which ${reason}`,
+      ),
     });
 });
 

@@ -107,7 +107,7 @@ test('after a restart without any voter, only the member serves', async () => {
 test('a voter without a quorum changes nothing for them, and refuses a new copy', async () => {
   cluster.launch(1);
   await logs(FIRST, 'connected with the voter');
-  await logs(REMOVED, 'the voter has no leader with a quorum');
+  await logs(REMOVED, 'the voter cannot reach a leader that has a quorum');
   await copy(REBOOTED, LATE_COPY);
   cluster.launch(LATE_COPY);
   await refusalOf(LATE_COPY, IS_COPY);

@@ -188,7 +188,7 @@ test('a restore keeps 300 gateways of 100 networks and one of 4,000, and a newer
   await confirm({ cluster: old, revision: 99, waiting: ['br1:21 would lose green'] });
   expect((await ctl('check health')).output).toMatch(/would lose green.*gateway assign hv1 --accept/s);
   expect(await ctl('gateway assign hv1 --accept --timeout 1s')).toEqual(
-    ended(5, /hv1 \(waits after a restore\)/),
+    ended(5, /hv1 \(keeps its assignment from before a restore of the cluster\)/),
   );
   expect((await fetchAssignment()).replaces).toBe(old);
   await confirm();

@@ -44,7 +44,7 @@ hidden  /roles/*/secret                        2       rule 3: forbid /roles/*/s
 hidden  all other paths                                nothing allows them
 `);
   expect((await run('explain', '10.0.0.13')).output).toContain(
-    'This covers only the first 1000 values at /. For others, run metadctl explain 10.0.0.13 PATH.',
+    'This explanation covers only the first 1000 values at /. For the other values, run metadctl explain 10.0.0.13 PATH.',
   );
 });
 

@@ -189,7 +189,7 @@ test('a command that is refused changes no machine and no key', SLOW, async () =
     'move 10.0.0.41': /would cost the cluster its quorum/,
     'move 10.0.0.77 --force':
       /10\.0\.0\.77: this machine does not have the address that the node would listen on/,
-    'move 10.0.0.41 10.0.0.77': /two of these addresses lead to node 1/,
+    'move 10.0.0.41 10.0.0.77': /10\.0\.0\.77 and another address that you specified both lead to node 1/,
     'renew 10.0.0.1 10.0.0.5': /10\.0\.0\.5 has no node/,
     'schedule-backups /tmp/backups': /metad-backup service can't write/,
     'schedule-backups "/srv/$(reboot)x y"': /expected an absolute path/,

@@ -513,7 +513,9 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       expect(JSON.parse(await tofu.ok('output', '-json', 'profiles'))).toEqual(['pool']);
       await tofu.expectEmptyPlan();
       const refusal = await tofu.fails('apply', '-auto-approve', '-replace=metad_profile.it');
-      expect(refusal).toMatch(/has the profile "pool".*those hosts or networks, first apply them/);
+      expect(refusal).toMatch(
+        /has the profile "pool".*those hosts or networks, first apply only those resources/,
+      );
       await tofu.ok('destroy', '-auto-approve');
       for (const path of ['/v1/hosts/pooled', '/v1/profiles/pool', '/v1/data/profiles/pool'])
         expect(await read(path)).toBeNull();
@@ -689,7 +691,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
   test.for([
     [resource('metad_data', 'path = "/"\nvalue = 1'), "can't own the root"],
     [resource('metad_data', 'path = "/a/../b"\nvalue = 1'), 'expected a path such as "/b"'],
-    [resource('metad_data', 'path = "/a"\nvalue = { "../b" = 1 }'), '"../b" is not a single name'],
+    [resource('metad_data', 'path = "/a"\nvalue = { "../b" = 1 }'), '"../b" is not a single path segment'],
     [
       resource('metad_data', 'path = "/a"\nvalue = {}') +
         resource('metad_data', 'path = "/a/b"\nvalue = 1', 'b'),

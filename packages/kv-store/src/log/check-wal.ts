@@ -26,7 +26,7 @@ export function checkWal(logFile: string): void {
   refuseLocked(logFile);
   throw damagedError(
     wal,
-    `${synced} frames were synced, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
+    `${synced} frames were synced to this SQLite write-ahead log, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
     'do not delete the file. If the other voters have a quorum, replace this node. Otherwise, or on a single node, ' +
       `save the remaining data with metadctl backup FILE --from_data_dir ${dirname(logFile)}, and restore that backup. ` +
       'See "A damaged log" in docs/operations/incidents.md',

@@ -31,7 +31,7 @@ function decodeEntryCommand(entry: Entry, bytes: Uint8Array): Command {
     const what = `entry ${entry.index} of term ${entry.term} holds a command that cannot be read: ${error.message}`;
     throw new StoreError(
       'damaged',
-      `${what}; run the release that wrote it, because this release cannot apply the Raft log from this entry on`,
+      `${what}; run the release that wrote this entry, because this release cannot apply the Raft log from this entry on`,
       { cause: error },
     );
   }

@@ -73,7 +73,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
       throw givenUp(
         { attempt, reason: outcome.reason },
         true,
-        'the change may have been made, so it is not repeated (check the result before you retry)',
+        'the change may have been made, so the request is not repeated (check the result before you retry)',
       );
     failures += 1;
     connection.moveOn(attempt);

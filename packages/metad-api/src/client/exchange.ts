@@ -89,7 +89,7 @@ export function nameList(names: readonly string[]): string {
   if (invalid === undefined) return names.join(',');
   throw new MetadError(
     'invalid',
-    `${JSON.stringify(invalid)} contains a comma, which separates names in a list`,
+    `${JSON.stringify(invalid)} contains a comma, so it cannot be sent in a comma-separated list of names`,
   );
 }
 

@@ -63,7 +63,7 @@ const TABLE = {
     scopes: ['admin'],
     flag: '--session',
     argument: 'mode',
-    help: 'Whether the host\'s metadata requests need a session token, as in AWS IMDSv2. "reported" serves requests without a token but records them. "default" uses the setting of the network or cluster',
+    help: 'Whether the host\'s metadata requests need a session token, as in AWS IMDSv2. "reported" serves requests that have no token, but records them. "default" uses the setting of the network or cluster',
     heading: 'Session tokens',
   },
   /** Whether its `user-data` and `vendor-data` are merged with its profiles' files, instead of replacing them. */

@@ -338,12 +338,12 @@ function notApplied(gateways: readonly GatewayStatus[]): MetadError {
     .slice(0, MAX_NAMED)
     .map(
       ({ name, state, assignment }) =>
-        `${name} (${assignment?.state === 'waiting' ? 'waits after a restore' : state})`,
+        `${name} (${assignment?.state === 'waiting' ? 'keeps its assignment from before a restore of the cluster' : state})`,
     );
   const more = gateways.length > MAX_NAMED ? ` and ${gateways.length - MAX_NAMED} more` : '';
   return new MetadError(
     'unknownOutcome',
-    `the assignment is stored, but not yet applied by ${named.join(', ') || 'the node that reported the status'}${more}`,
+    `the assignment is stored, but not yet applied by ${named.join(', ') || 'the node that reported the status'}${more}; metadctl gateway show NAME explains the state of a gateway`,
   );
 }
 

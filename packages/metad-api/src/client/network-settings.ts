@@ -69,7 +69,7 @@ const TABLE = {
     description:
       "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default",
     flag: '--session',
-    help: 'Whether metadata requests from this network need a session token, as in AWS IMDSv2. "reported" serves requests without a token but records them. "default" uses the cluster\'s setting',
+    help: 'Whether metadata requests from this network need a session token, as in AWS IMDSv2. "reported" serves requests that have no token, but records them. "default" uses the cluster\'s setting',
     heading: 'Session tokens',
   },
   neutron: {

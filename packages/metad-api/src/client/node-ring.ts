@@ -78,7 +78,9 @@ function parseEndpoint(endpoint: string): URL {
   }
   if (url.search !== '' || url.hash !== '' || url.username !== '' || url.password !== '') {
     // The URL may hold a password, so it is not shown.
-    throw new TypeError('endpoints: a URL has a query, a fragment, a user name or a password; remove it');
+    throw new TypeError(
+      'endpoints: a URL has a query, a fragment, a user name or a password; remove that part of the URL',
+    );
   }
   // Hosts files and certificates have names without the final dot.
   url.hostname = url.hostname.replace(/\.$/, '');

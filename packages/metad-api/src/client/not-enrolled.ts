@@ -64,10 +64,10 @@ const WORDS = {
   ],
   networkFull: ({ limit, network }) => [
     `the network has reached its limit of ${limit} enrolled hosts`,
-    `run metadctl host prune, or raise the limit with metadctl network set ${network} --enroll-limit N`,
+    `remove unused hosts with metadctl host prune, or raise the limit with metadctl network set ${network} --enroll-limit N`,
   ],
   notAsked: ({ nic }) => [
-    'the VM has not requested boot files, or its host record was removed afterwards',
+    'the VM has not requested boot files, or its host record was removed after it requested them',
     `run metadctl host enroll ${nic}`,
   ],
   tooFast: ({ limit }) => [`the VM's gateway is trying to enroll more than ${limit} VMs at once`, REBOOT],

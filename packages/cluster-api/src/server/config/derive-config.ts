@@ -88,7 +88,7 @@ function checkTiming({ settings, withOrigin, fail }: SettingsCheck): void {
   if (settings.election_timeout < minTimeoutMs) {
     fail(
       `${withOrigin('election_timeout')}: expected at least ${MIN_HEARTBEATS_PER_ELECTION} times heartbeat_interval, ` +
-        `which is ${formatMs(minTimeoutMs)}, not ${formatMs(settings.election_timeout)}`,
+        `so at least ${formatMs(minTimeoutMs)}, not ${formatMs(settings.election_timeout)}`,
     );
   }
   if (settings.wait_timeout > settings.max_wait_timeout) {
@@ -122,7 +122,7 @@ function checkSnapshots({ settings, withOrigin, fail }: SettingsCheck): void {
   const maxKeptEntries = Math.floor(settings.snapshot_log_entries / 2);
   if (settings.snapshot_keep_entries <= maxKeptEntries) return;
   fail(
-    `${withOrigin('snapshot_keep_entries')}: expected at most half of snapshot_log_entries, which is ${maxKeptEntries}, ` +
+    `${withOrigin('snapshot_keep_entries')}: expected at most half of snapshot_log_entries, so at most ${maxKeptEntries}, ` +
       `not ${settings.snapshot_keep_entries}`,
   );
 }
@@ -153,7 +153,7 @@ function checkProxies({ settings, withOrigin, fail, warn }: SettingsCheck): void
   const { trusted_proxies: proxies, xff } = settings;
   if (proxies !== null && !xff) {
     fail(
-      `${withOrigin('trusted_proxies')}: has no effect without xff, but ${withOrigin('xff')} is false; set it to true`,
+      `${withOrigin('trusted_proxies')}: has no effect without xff, but ${withOrigin('xff')} is false; set xff to true`,
     );
     return;
   }

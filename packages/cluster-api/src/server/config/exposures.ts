@@ -45,7 +45,7 @@ export function findExposures(
 
 const CLOSED_TO_MEMBERS: Exposure = {
   fault:
-    "the cluster has credentials but no cluster token, so members can't read each other's status, and no node can join",
+    "the cluster has credentials from metadctl token create but no cluster token, so members can't read each other's status, and no node can join",
   remedy: 'set cluster_token_file on all nodes',
 };
 

@@ -43,7 +43,7 @@ export function chooseInvitedStart(check: SettingsCheck): Start | null {
   if (file === null && !hasKey) {
     if (settings.leave_on_stop)
       fail(
-        `${withOrigin('leave_on_stop')}: only an invited learner can leave by itself; remove this setting, because this node does not use an invitation`,
+        `${withOrigin('leave_on_stop')}: only an invited learner can leave by itself; remove this setting, because this node does not use an invitation (invitation_file) to join its cluster`,
       );
     return null;
   }

@@ -56,7 +56,7 @@ export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
   if (backend.startsWith('etcd') || (backend === '' && textOf('nodes') !== '')) {
     const error = [
       `${withOrigin(backend === '' ? 'nodes' : 'backend')}: this metad stores the data itself, and does not read etcd.`,
-      'Start it with --backend local, and copy the data before clients use it:',
+      'Start it with --backend local, and copy the data from etcd before clients use this node:',
       importCommand(textOf),
     ];
     return { errors: [error.join('\n    ')], warnings: [] };
@@ -66,7 +66,9 @@ export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
   );
   return {
     errors: [],
-    warnings: ignored.map((name) => `${withOrigin(name)}: this setting of the original Metad has no effect`),
+    warnings: ignored.map(
+      (name) => `${withOrigin(name)}: this setting of the original, etcd-based Metad has no effect`,
+    ),
   };
 }
 

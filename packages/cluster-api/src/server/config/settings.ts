@@ -70,7 +70,7 @@ export const SETTINGS = z.object({
     integer({ min: FIRST_FEATURE_LEVEL, max: LAST_FEATURE_LEVEL }).nullable(),
     '<level>',
     null,
-    'Highest feature level that the cluster may use. Default: the highest that all members support',
+    'Highest feature level (similar to the cluster version of etcd) that the cluster may use. Default: the highest that all members support',
   ),
   pid_file: node(path().nullable(), '<path>', null, 'File to write the process id to'),
 
@@ -262,7 +262,7 @@ export const SETTINGS = z.object({
     flag(),
     null,
     'true',
-    'Give up the leadership, and start elections later, while this node is much slower than another voter. With --avoid_slow_leader=false, the node only reports that it is slow',
+    'While this node is much slower than another voter, give up the leadership and wait longer before starting an election. With --avoid_slow_leader=false, the node only reports that it is slow',
   ),
   leader_priority: timing(
     integer({ min: 0, max: 100 }),
@@ -286,7 +286,7 @@ export const SETTINGS = z.object({
     duration({ min: 0, max: 60 * MINUTE }),
     '<time>',
     '30s',
-    'Time after which a restarted node without a leader serves the state on its disk (0 = never)',
+    'Time that a restarted node waits for a leader before it serves its local data, which may be stale (0 = never)',
   ),
   drain_time: timing(
     duration({ min: 0, max: 10 * MINUTE }),
@@ -298,7 +298,7 @@ export const SETTINGS = z.object({
     duration({ min: 0, max: 10 * MINUTE }),
     '<time>',
     '5s',
-    'Maximum time that a read waits for a version that this node does not have yet',
+    'Maximum time that a read waits for this node to catch up to the data version that the client requested',
   ),
   wait_timeout: timing(
     duration({ min: 1000, max: 60 * MINUTE }),

@@ -156,7 +156,9 @@ function readCertificate(
       one.checkPrivateKey(key.parsed),
     );
     if (isLaterInFile)
-      fail(`${withOrigin(certName)}: wrong order; put the certificate of ${keyName} first, then its chain`);
+      fail(
+        `${withOrigin(certName)}: wrong order of certificates in the file; put the certificate that matches ${keyName} first, then its chain`,
+      );
     else fail(`${withOrigin(keyName)}: ${keyFile} is not the private key of ${withOrigin(certName)}`);
   } else {
     const problem = findTlsProblem({ cert: cert.pem, key: key.pem });

@@ -172,7 +172,7 @@ function readUpgrade(
   if (!isProven) return UNPROVEN;
   return failed(
     peer
-      ? 'the node has chosen a peer protocol that was not offered'
+      ? 'the responding node chose a peer protocol that this node did not offer'
       : 'the response does not contain the identity of a node',
   );
 }

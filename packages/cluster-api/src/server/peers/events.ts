@@ -94,7 +94,7 @@ export class PeerEventLog {
       case 'linkDistrusted':
         this.#logger.warn(
           fieldsOf(event),
-          `closed a connection with node ${event.node}, which is no longer trusted`,
+          `closed a connection with node ${event.node}, whose token or certificate is no longer trusted`,
         );
         return;
       case 'linkClosed':

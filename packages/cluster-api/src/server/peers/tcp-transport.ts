@@ -255,7 +255,7 @@ class Transport extends LinkRouting implements TcpTransport {
       if (isExpectedInstance(link.peer, { instance: record.instance, membership: this.#membership }))
         continue;
       this.#detach(peer, link);
-      link.destroy('the node id belongs to another data directory now');
+      link.destroy('the peer was replaced by a node with the same id and another data directory');
     }
     if (!hasNewAddress) return;
     peer.dialer?.stop();

@@ -108,7 +108,7 @@ function connectTls(target: { readonly host: string; readonly port: number }, wa
 export class SharedKeyError extends Error {
   constructor(options?: ErrorOptions) {
     super(
-      'the node has another cluster token, or does not use TLS: start both nodes with the same cluster_token',
+      'the remote node has another cluster token, or does not use TLS: start both nodes with the same cluster_token',
       options,
     );
   }

@@ -93,7 +93,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   if (from('cli').includes('endpoint')) {
     if (newerFlag === undefined) return true;
     throw new CommandError(
-      `--${newerFlag} does not work with --endpoint; specify the manage port with --endpoints`,
+      `--${newerFlag} does not work with --endpoint, the older flag for the cluster port; specify the manage port with --endpoints`,
       EXIT.usage,
     );
   }
@@ -272,7 +272,7 @@ async function showStatus(port: Port, print: Print): Promise<void> {
   const foreign = members.find(({ type }) => type === 'foreign');
   if (foreign)
     throw new CommandError(
-      `another node responds at the address of node ${foreign.id}; stop it, or correct the address`,
+      `another node responds at the address of node ${foreign.id}; stop that other node, or correct the address`,
     );
   if (leader === undefined)
     throw new CommandError('the cluster has no leader: a majority of the voters must be running');

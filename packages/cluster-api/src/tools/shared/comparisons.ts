@@ -129,7 +129,7 @@ export function remedyWithoutWitnesses(comparison: Comparison | null, view: Clus
   const model = whole.find(({ isConnected }) => isConnected);
   if (model === undefined) return `start ${listNodes(whole)}, and run metadctl check health again`;
   if (new Set(whole.flatMap(({ hash }) => hash ?? [])).size > 1) return DISPUTE_REMEDY;
-  return `run metadctl check data --trust ${model.id}, because too few voters are intact to confirm a repair`;
+  return `run metadctl check data --trust ${model.id}, which overwrites differing nodes with the data of node ${model.id}. --trust is needed because too few voters are intact to confirm a repair`;
 }
 
 /** Returns a fault if learners differ from a lone voter. */
@@ -167,7 +167,7 @@ function stillOutvoted({ index, nodes }: Comparison): MemberCheck {
       nodes[id]?.verdict === 'outvoted' && role !== 'quarantined' && (status === null || !isMended(status)),
     describe: ({ nodes: names }) => ({
       fault: `the data of ${names} differed from the data of the majority in the last consistency check`,
-      remedy: `make sure that ${names} is running and connected to the voters, and run metadctl check data`,
+      remedy: `make sure that ${names} is running and connected to the voters, and run metadctl check data. By default, a node repairs itself when that check shows that its data differs from the majority`,
     }),
   };
 }

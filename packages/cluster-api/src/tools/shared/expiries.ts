@@ -16,7 +16,7 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
   authority: ({ name, when, nodes }) => ({
     fault: `${nodes}: the certificate authority ${name} ${when}, which invalidates every certificate that it has signed`,
     remedy:
-      'rotate the authority, as described in docs/operations/certificates.md. If nothing uses it, remove it from tls_ca',
+      'rotate the authority, as described in docs/operations/certificates.md. If no certificate from this authority is still in use, remove the authority from tls_ca',
   }),
   invitation: ({ name, when }) => ({
     fault: `the invitation ${name} ${when}; after that no learner can use it to join or rejoin the cluster`,

@@ -39,7 +39,7 @@ const PROBLEMS: Readonly<
   key: {
     label: 'invalid key',
     remedy: (name) =>
-      `install a new configuration file from metadctl gateway add ${name} on its hypervisor, with the same --network and --managed_bridges as before. If the hypervisor is no longer used, stop metad-gateway there`,
+      `create a new configuration file with metadctl gateway add ${name}, using the same --network and --managed_bridges as before, and install the file on the gateway's hypervisor. If the hypervisor is no longer used, stop metad-gateway there`,
   },
   connection: {
     label: 'no new connection',
@@ -67,7 +67,7 @@ const PROBLEMS: Readonly<
   restore: {
     label: 'waits after a restore',
     remedy: (name) =>
-      `see the differences in metadctl gateway show ${name}, and repeat the assignment changes that were lost in the restore. Add --force if a VLAN has moved to another network. To preview discarding the lost changes instead, run metadctl gateway assign ${name} --accept --dry-run`,
+      `see the differences in metadctl gateway show ${name}, and repeat the assignment changes that were lost in the restore. Add --force if a VLAN has moved to another network. To keep the restored assignment instead, first preview the effect with metadctl gateway assign ${name} --accept --dry-run`,
   },
   assignment: {
     label: 'refused assignment',
@@ -138,7 +138,11 @@ function findFaults(gateways: readonly GatewayStatus[]): Fault[] {
     const fault = `${plural(others.length, 'more gateway')} with the problem "${labelOf({ kind })}": ${listNames(others)}`;
     return [
       ...faults,
-      { fault, remedy: 'find them in metadctl gateway list, and apply the remedy for that problem to each' },
+      {
+        fault,
+        remedy:
+          'find them in metadctl gateway list, and run metadctl gateway show NAME to see the remedy for each',
+      },
     ];
   });
 }

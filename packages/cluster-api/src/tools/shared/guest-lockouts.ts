@@ -31,9 +31,9 @@ const CAUSES: Readonly<
     remedy: () => 'configure the guests to request a new token after a 401 response',
   },
   proxy: {
-    reason: 'their proxy is no longer among the proxies of the network',
+    reason: 'their proxy is no longer among the trusted proxies of the network',
     remedy: (network) =>
-      `add the proxy again with metadctl network set ${network}. metadctl requests --unknown shows the proxy's address`,
+      `add the proxy again with metadctl network set ${network} --proxies, listing all of the network's proxies. metadctl requests --unknown shows the proxy's address`,
   },
   neutron: {
     reason: "the requests of Neutron's proxy are no longer accepted",
@@ -43,11 +43,12 @@ const CAUSES: Readonly<
   gateway: {
     reason: 'the key of their gateway is revoked, or has expired',
     remedy: () =>
-      "install a new configuration file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows the gateway's address",
+      "create a new configuration file with metadctl gateway add, and install the file on the hypervisor. metadctl requests --unknown shows the gateway's address",
   },
   noAccess: {
     reason: 'their mappings and rules do not allow the paths that they request',
-    remedy: () => `find the change with metadctl history, and undo it. ${SEE_REQUESTS}`,
+    remedy: () =>
+      `find the change that removed their access with metadctl history, and undo it. ${SEE_REQUESTS}`,
   },
   noBootFiles: {
     reason: 'they have no boot files',
@@ -56,15 +57,16 @@ const CAUSES: Readonly<
   unregistered: {
     reason: 'their addresses no longer have a mapping or rules',
     remedy: () =>
-      'find the change with metadctl history, and undo it. If the guests are no longer used, stop them',
+      'find the change that removed their access with metadctl history, and undo it. If the guests are no longer used, stop them',
   },
   unavailable: {
-    reason: "the nodes that they query are unavailable, or further behind than the network's maxLag",
+    reason:
+      "the nodes that they query are unavailable, or further behind the leader than the network's maxLag setting allows",
     remedy: (network) =>
       `fix the nodes that are stale, or raise the maxLag of the network ${network}. ${SEE_REQUESTS}`,
   },
   overloaded: {
-    reason: 'they exceed the client limits of the nodes',
+    reason: "they exceed the nodes' limits on client requests",
     remedy: () => `raise the limits, or add a node that serves reads. ${SEE_REQUESTS}`,
   },
 };

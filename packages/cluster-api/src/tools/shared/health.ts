@@ -68,7 +68,7 @@ export function testCluster(view: ClusterView): Finding[] {
   if (isQuarantinedAndBlind(view))
     return [
       findingOf('connections', {
-        fault: `node ${view.asked.id} is in quarantine, and can't read the status of the other nodes without a cluster token`,
+        fault: `node ${view.asked.id} is in quarantine (it has stopped serving, because its data can't be trusted), and can't read the status of the other nodes without a cluster token`,
         remedy: 'specify another member in --endpoints',
       }),
       findingOf('quarantine', checkMembers([QUARANTINED], view)),
@@ -214,7 +214,7 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
   );
   return joinFaults(
     [...foreignNodes].map(([id, host]) => ({
-      fault: `node ${id} on ${host} belongs to another cluster, but tries to connect to nodes of this cluster as its peers`,
+      fault: `node ${id} on ${host} belongs to another cluster, but treats nodes of this cluster as its peers and tries to connect to them`,
       remedy:
         `stop node ${id} if it is left over from before a restore. To add it to this cluster, start it with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then ` +
         `run metadctl member add ${id} ADDRESS. If the other cluster is still in use, correct the member addresses in that cluster instead`,
@@ -269,7 +269,7 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
       warn(
         'config',
         fault,
-        `find the invalid file in the log of node ${id}, and correct it before you restart the node`,
+        `read the log of node ${id} to see which file is invalid, and correct that file before you restart the node`,
       ),
     );
   }

@@ -32,7 +32,7 @@ const anyOf =
     checks.some(({ has }) => has(learner, view));
 
 const WAIT_OR_CHECK =
-  'wait for learners that have just started. Check the disks and the network of the other affected learners';
+  'wait for these learners (read replicas) to catch up if they have just started. Otherwise check their disks and their network connection to the voters';
 
 const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',
@@ -51,7 +51,7 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     name: 'absent',
     has: ({ isAbsent }) => isAbsent,
     remedy:
-      'start them, or run metadctl member remove ID. If a learner is running, its log says why it cannot connect. metadctl status shows when the leader will remove them automatically',
+      'start them, or run metadctl member remove ID. If a learner is running, its log says why it cannot connect. metadctl status shows when the leader will remove absent learners automatically',
   },
   {
     name: 'damaged',
@@ -181,7 +181,7 @@ export function describeMissingStatus(learner: InvitedMember, { asked }: Cluster
   if (isAbsent) return describeAbsence(learner);
   if (noAnswer === null) return null;
   if (noAnswer.cause === 'noLink')
-    return `not connected to node ${asked.id}; query the leader for its status`;
+    return `not connected to node ${asked.id}; query the leader for the status of this learner`;
   return `connected, but ${noAnswer.detail ?? 'does not respond'}`;
 }
 

@@ -74,6 +74,6 @@ function faultOf(last: LastBackup, { asked }: ClusterView, place?: string): Faul
         : `the last backup in ${place} is ${age}, but one is expected every ${every}`,
     remedy:
       'read the log of the backup job, for example with journalctl -u metad-backup. If backups are meant to be less frequent, ' +
-      'pass --every to metadctl backup',
+      'pass the intended interval with --every to metadctl backup',
   };
 }

@@ -134,7 +134,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
       return {
         fault: `node ${found} responds at the address of ${nodes}`,
         remedy:
-          `run metadctl member replace ${id} ${members.length === 1 ? found : 'NEW_ID'} ${address}${learner}. ` +
+          `run metadctl member replace ${id} ${members.length === 1 ? found : 'NEW_ID'} ${address}${learner} if the responding node is meant to replace ${nodes}. ` +
           `If ${nodes} has only moved, run metadctl member move ${id}=HOST:PORT instead`,
       };
     },
@@ -153,7 +153,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     has: ({ noAnswer, isConnected }) => noAnswer?.cause === 'noToken' && !isConnected,
     describe: ({ nodes }, { asked }) => ({
       fault: `node ${asked.id} has no connection to ${nodes}, and can't query the cause without a cluster token`,
-      remedy: `check the /ready endpoint of ${nodes} to see whether it is in quarantine. If not, compare its cluster token with that of node ${asked.id}`,
+      remedy: `check the /ready endpoint of ${nodes} to see whether it is in quarantine (it has disconnected, because its data can't be trusted). If not, compare its cluster token with that of node ${asked.id}`,
     }),
   },
   {
@@ -230,7 +230,7 @@ export const FULL_DISK: MemberCheck = {
   has: ({ status }) => status?.disk_short === true,
   describe: ({ nodes, members }) => ({
     fault: `the disk is nearly full on ${nodes} (${members.map(({ status }) => formatBytes(status?.disk_free_bytes ?? 0)).join(', ')} free)`,
-    remedy: `remove other files from the disk of ${nodes}, enlarge it, or delete data`,
+    remedy: `remove other files from the disk of ${nodes}, enlarge the disk, or delete data from the cluster`,
   }),
 };
 

@@ -10,7 +10,8 @@ export function describeReboot(vm: HostVm | undefined): string {
 }
 
 const DRIVES = {
-  snippet: 'has the metad snippet, which fetches the boot files at the first boot',
+  snippet:
+    'has the metad snippet, a piece of cloud-init configuration that fetches the boot files at the first boot',
   plain:
     'does not have the metad snippet, so the guest never requests boot files; add the snippet as described in docs/operations/drives.md',
   unknown: 'content unknown; a cloud-init drive needs the metad snippet from docs/operations/drives.md',

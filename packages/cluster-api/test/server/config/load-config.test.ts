@@ -426,7 +426,7 @@ describe('settings that depend on each other', () => {
     const tail = ['--snapshot_log_entries', '100', '--snapshot_keep_entries'];
     expect(config([...tail, '50']).snapshots).toMatchObject({ logEntries: 100, keepEntries: 50 });
     expect(errors([...tail, '51'])[0]).toContain(
-      'expected at most half of snapshot_log_entries, which is 50',
+      'expected at most half of snapshot_log_entries, so at most 50',
     );
   });
 

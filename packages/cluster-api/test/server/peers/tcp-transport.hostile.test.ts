@@ -150,7 +150,7 @@ describe('a client that is not a peer', () => {
       /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/4, metad-peer\/3, metad-peer\/2/,
     );
     expect(await upgrade('metad-peer/999')).toMatch(
-      /upgrade the older one, if necessary to a release between them first\n$/,
+      /upgrade the older one, through an intermediate release if necessary\n$/,
     );
     expect(await exchange(peer, '\x00\x01\x02 nonsense\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
     await expectServing(peer);

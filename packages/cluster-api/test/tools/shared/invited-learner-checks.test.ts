@@ -145,7 +145,9 @@ test('another problem does not hide that the certificate of a learner expires', 
 test('a learner that only the asked follower misses is not absent', () => {
   const situation: Situation = { asked: 2, noAnswer: { cause: 'noLink' } };
   expect(findings(situation)).toEqual([]);
-  expect(table(situation)[5]).toMatch(/ not connected to node 2; query the leader for its status$/);
+  expect(table(situation)[5]).toMatch(
+    / not connected to node 2; query the leader for the status of this learner$/,
+  );
 });
 
 test.each([2, 4])('without the leader, node %i takes the word of a voter', (asked) => {

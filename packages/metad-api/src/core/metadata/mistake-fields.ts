@@ -8,6 +8,6 @@ export const WRONG_PORT = [PORT_HEADER, 'metadata'];
 
 export const IGNORED_VERSION = Object.entries(
   warningHeaders([
-    'prev_version is not a version and was ignored, so this long poll can miss changes; pass the X-Metad-Version of the previous response',
+    'prev_version is not a valid version number and was ignored, so this long poll can miss changes; pass the X-Metad-Version of the previous response',
   ]),
 ).flat();

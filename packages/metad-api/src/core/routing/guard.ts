@@ -135,7 +135,8 @@ function digest(text: string): Buffer {
 
 const NARROWED: Problem = {
   reason: 'forbidden',
-  message: 'the credential has lost a scope since this request began; send the request again',
+  message:
+    'the credential has lost a scope since this request began; send the request again to have it checked against the remaining scopes',
 };
 
 /**

@@ -115,7 +115,10 @@ const OPERATION = z
       error: '"put" and "post" need a "value", and "delete" must not have one',
     },
   )
-  .meta({ id: 'Operation', description: 'Has either put, post or patch with a value, or delete' });
+  .meta({
+    id: 'Operation',
+    description: 'One write of a batch: put, post or patch with a value, or delete without a value',
+  });
 const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Item, operation: Other) =>
   z.strictObject(
     {
@@ -234,7 +237,7 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   if (query !== null) {
     return refuse(
       badRequest(
-        'a target must not have a query string; use the operation\'s "subs" or "hosts" field instead',
+        'a path in a batch must not have a query string; use the operation\'s "subs" or "hosts" field instead',
       ),
     );
   }

@@ -180,7 +180,10 @@ export class Callers extends AddressCallers {
       fault,
     });
     if (request.network !== undefined)
-      return unidentified(UNSIGNED, "a network's listener does not accept X-Instance-ID");
+      return unidentified(
+        UNSIGNED,
+        'the request arrived on a listener for a single network, which does not accept X-Instance-ID',
+      );
     if (this.#secrets.length === 0)
       return unidentified(
         UNSIGNED,

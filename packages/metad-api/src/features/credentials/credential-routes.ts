@@ -249,7 +249,7 @@ const LOCKED_OUT: Problem = {
 
 const TOO_MANY: Problem = {
   reason: 'conflict',
-  message: `there are ${MAX_CREDENTIALS} credentials already; delete some with DELETE /v1/credentials/NAME`,
+  message: `there are ${MAX_CREDENTIALS} credentials already, which is the limit; delete some with DELETE /v1/credentials/NAME`,
 };
 
 function readCredential(

@@ -276,7 +276,8 @@ function reason(
   { ruling, isBehindSelf, shadowedBy }: LeafVisibility,
   entitlement: Entitlement,
 ): Record<string, Document> {
-  if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer of the mapping overrides it' };
+  if (shadowedBy !== undefined)
+    return { shadowedBy, reason: 'the mapping merges several paths, and a later path overrides this value' };
   if (isBehindSelf) return { reason: "this client's mapping replaces /self" };
   if (ruling === null) {
     const { access, hasRules } = entitlement;

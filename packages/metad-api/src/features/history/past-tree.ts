@@ -92,7 +92,9 @@ function* shownLeaves(
 }
 
 function moreThan(limits: ReadLimits): Problem {
-  return tooLarge(`the response exceeds ${describeLimits(limits)}; read the paths below this one`);
+  return tooLarge(
+    `the response exceeds ${describeLimits(limits)}; read the paths below this one in separate requests`,
+  );
 }
 
 /** Yields the paths above `path`, up to and including `top`. */

@@ -26,7 +26,8 @@ function findJwtClaimsFault(claims: unknown): string | null {
   const names = Object.keys(claims);
   if (names.length > MAX_JWT_CLAIMS) return `expected at most ${MAX_JWT_CLAIMS} claims`;
   const reservedName = names.find((name) => RESERVED_JWT_CLAIMS.includes(name));
-  if (reservedName !== undefined) return `the cluster sets the claim "${reservedName}"; choose another name`;
+  if (reservedName !== undefined)
+    return `the cluster sets the claim "${reservedName}" itself; choose another name`;
   const invalidName = names.find((name) => !/^[A-Za-z][\w.:/-]{0,127}$/.test(name));
   return invalidName === undefined ? null : `${JSON.stringify(invalidName.slice(0, 130))}: ${EXPECTED_NAME}`;
 }

@@ -18,7 +18,7 @@ const MAX_WARNINGS = 10;
 const GRANT_COST = 16;
 
 const UNCHECKED =
-  'the old values of this write are not kept, so metad could not check whether it exposes data to more clients; check with metadctl explain';
+  'the history does not keep the values that this write replaces, so metad could not check whether the write exposes data to more clients; check with metadctl explain';
 
 /**
  * A change of who owns the data at `/nodes/NAME`: the name has a new host, or its host leaves a network or changes its

@@ -27,7 +27,10 @@ const EXPECTED_COUNT = `expected null, or a whole number from 1 to ${MAX_COUNT}`
 const PROXY = z
   .string(EXPECTED_PROXY)
   .refine(isAddressRange, { error: EXPECTED_PROXY, abort: true })
-  .refine((text) => prefixLengthOf(text) > 0, 'this range would trust every address; list only the proxies');
+  .refine(
+    (text) => prefixLengthOf(text) > 0,
+    'this range would trust every address as a proxy; list only the proxies',
+  );
 
 export const PROFILE = z
   .string()

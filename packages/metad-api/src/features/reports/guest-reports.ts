@@ -71,7 +71,7 @@ const OTHER_INSTANCE: Problem = {
 const REPORTED: Problem = {
   reason: 'conflict',
   message:
-    'this host has already reported, and a report cannot be replaced; an operator can run metadctl host reset-report',
+    'this host has already reported its boot or password, and a report cannot be replaced; to allow a new report, an operator can run metadctl host reset-report',
 };
 const NOT_PASSED_ON: Problem = {
   reason: 'forbidden',

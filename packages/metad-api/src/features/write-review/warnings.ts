@@ -95,5 +95,5 @@ function findPrefixKey(path: string): Warning | null {
 
 function findBootKey(path: string): string | null {
   if (segmentsOf(path)[0] !== 'cloud-init') return null;
-  return 'a range never serves boot files, so its key "cloud-init" is ordinary data; register the machines as hosts';
+  return 'a range never serves boot files, so its mapping key "cloud-init" is ordinary data; to serve boot files, register the machines as hosts';
 }

@@ -115,7 +115,7 @@ export class Backups {
     const { bytes } = this.#store.state;
     if (spare >= bytes) return null;
     return (
-      `a backup needs ${bytes} bytes, but the disk of this node has only ${spare} bytes free beyond its reserve: ` +
+      `a backup needs ${bytes} bytes, but the disk of this node has only ${spare} bytes free beyond the space that the node keeps in reserve: ` +
       'free some space, or take the backup from another node'
     );
   }

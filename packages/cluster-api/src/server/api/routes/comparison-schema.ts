@@ -14,17 +14,17 @@ const COMPARED_NODE = z.object({
     .string()
     .nullable()
     .describe(
-      "The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt",
+      "The hash of the rows in the node's state database. Null if the node did not report, or if SQLite reports that its database is corrupt",
     ),
   unconfirmed_copy_of: NODE.nullable().describe(
-    "The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it",
+    "The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement",
   ),
 } satisfies ShapeOf<ComparedNode>);
 
 export const COMPARISON = z.object({
-  index: z.int().min(0).describe('The Raft log index at which the rows were compared'),
+  index: z.int().min(0).describe('The Raft log index at which the data of the nodes was compared'),
   time: z.iso.datetime().describe("When the consistency check started, by the cluster's clock"),
-  trusted: NODE.nullable().describe('The voter whose rows an operator has declared to be the correct copy'),
+  trusted: NODE.nullable().describe('The voter whose data an operator has declared to be the correct copy'),
   result: z
     .enum(['equal', 'alone', 'outvoted', 'disputed', 'incomplete'])
     .describe(

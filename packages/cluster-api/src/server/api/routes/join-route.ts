@@ -78,7 +78,9 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
     if (gate === null && hasCredentials())
       return respond(
         c,
-        unauthorized(`a cluster with credentials needs a cluster token, too: ${TOKEN_ADVICE}`),
+        unauthorized(
+          `this cluster has API credentials, so a joining node must authenticate with a cluster token, but the node that received the request has none: ${TOKEN_ADVICE}`,
+        ),
       );
     const sign: SignAnswer | null = gate === null ? (answer) => answer : gate.open(headers);
     if (sign === null)

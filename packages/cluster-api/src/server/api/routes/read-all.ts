@@ -56,7 +56,7 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
       start: (controller) => {
         timer = setTimeout(() => {
           close();
-          controller.error(new Error('the client took too long to read'));
+          controller.error(new Error('the client took too long to read the response'));
         }, DEADLINE_MS).unref();
       },
       pull: (controller) => {

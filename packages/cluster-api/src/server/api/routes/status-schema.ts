@@ -161,7 +161,7 @@ const TYPED = {
     .describe(
       "Whether most of the voters in this node's membership now belong to another cluster, for example after a restore",
     ),
-  links: byId(z.boolean()).describe('Whether the node is connected to each other member'),
+  links: byId(z.boolean()).describe('For each of the other members, whether this node is connected to it'),
   fault_tolerance: COUNT.describe('How many more voters can fail without a loss of quorum'),
   release: z.string().describe('The version of the program'),
   feature_level: COUNT.describe('The feature level of the cluster'),
@@ -199,7 +199,9 @@ const TYPED = {
     .describe(
       'If the node is slow: the main cause, the delay that it adds, and the same measurement on the fastest other voter',
     ),
-  round_trips_ms: byId(COUNT.nullable()).describe("The node's round trip to each other voter that responds"),
+  round_trips_ms: byId(COUNT.nullable()).describe(
+    "The node's round-trip time to each of the other voters that respond",
+  ),
   timeouts_ms: z
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
     .describe("The node's timeout settings, which must be long enough for the round trips between voters"),
@@ -232,7 +234,7 @@ const TYPED = {
       'The certificates, CAs, invitations and credentials that expire soon or have expired, up to 20 of each kind',
     ),
   last_backup: LAST_BACKUP.nullable().describe(
-    'The last backup in a folder or a bucket. Null: none is recorded',
+    'The most recent backup that was stored in any folder or bucket. Null: none is recorded',
   ),
   backup_places: z
     .array(BACKUP_PLACE)
@@ -253,7 +255,7 @@ const TYPED = {
     'When and why the node last repaired itself by replacing its state database',
   ),
   unconfirmed_copy_of: COUNT.nullable().describe(
-    'The sender of the snapshot that this node installed. Null once a consistency check has verified the data',
+    'The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data',
   ),
 } satisfies ShapeOf<Omit<ClusterStatus, 'silent'>>;
 
@@ -266,7 +268,9 @@ export const NODE_STATUS = z
       leader_id: z.object({ term: COUNT, node_id: COUNT.nullable() }),
       committed: z.boolean(),
     }),
-    snapshot: LOG_ID.nullable().describe('The last entry of the newest snapshot that this node has taken'),
+    snapshot: LOG_ID.nullable().describe(
+      'The last log entry included in the newest snapshot that this node has taken',
+    ),
     purged: LOG_ID.nullable().describe('The last entry that was removed from the log'),
     millis_since_quorum_ack: z.int().nullable(),
     last_quorum_acked: NANOS.describe(

@@ -195,7 +195,7 @@ export class ChannelReplica implements Replica {
   }
 
   #refuseSize({ byteLength }: Uint8Array): Promise<Extract<ProposeOutcome, { type: 'refused' }>> {
-    const message = `the request needs ${byteLength} bytes in the log; the maximum is ${this.#maxEntryBytes}`;
+    const message = `the request needs ${byteLength} bytes as a Raft log entry; the maximum is ${this.#maxEntryBytes}`;
     return Promise.resolve({ type: 'refused', reason: 'tooLarge', message });
   }
 

@@ -28,7 +28,12 @@ const MEMBERS = z.array(MEMBER_STATUS) satisfies SchemaOf<ClientResult<'members'
 
 const BACKUP_STATUS = z.object({
   ...NODE_STATUS.pick({ cluster: true, last_backup: true, backup_places: true }).shape,
-  now: z.iso.datetime().nullable().describe("The cluster's time. Null: this node does not know it yet"),
+  now: z.iso
+    .datetime()
+    .nullable()
+    .describe(
+      "The time that the nodes share, which follows the median of the voters' clocks. Null: this node does not know it yet",
+    ),
   disputed: z
     .literal(true)
     .describe(

@@ -20,7 +20,7 @@ export function gatewaysText(
   const sample = new MetricRegistry();
   const states = sample.gauge(
     'metad_gateways',
-    'Gateways of the cluster by state: up, refused, silent, off, new or unknown.',
+    'Gateways of the cluster by state: up, refused (its key is revoked or expired), silent (no heartbeat for 20 seconds), off (marked as switched off), new (never seen) or unknown (this node cannot tell yet).',
     ['state'],
   );
   const problems = sample.gauge(

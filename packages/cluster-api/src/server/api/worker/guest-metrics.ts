@@ -66,12 +66,12 @@ export function guestsText(networks: GuestCounts['networks']): Promise<string> {
   );
   const byState = sample.gauge(
     'metad_guests',
-    'Guests by network, state (served, refused or silent) and unit (registered hosts, or unregistered addresses).',
+    'Guests by network, state (served, refused, or silent: no read for 10 minutes) and unit (registered hosts, or unregistered addresses).',
     ['network', 'unit', 'state'],
   );
   const failed = sample.gauge(
     'metad_guests_failed',
-    'Guests that could not apply a change, by network and unit (registered hosts, or unregistered addresses).',
+    'Guests that reported that they could not apply a metadata change, by network and unit (registered hosts, or unregistered addresses).',
     ['network', 'unit'],
   );
   const lockedNetworks = new Set<string>();

@@ -9,7 +9,8 @@ interface Sender {
 
 const FORGOTTEN: CallOutcome = {
   type: 'unknown',
-  message: 'the leader no longer remembers the outcome of this write',
+  message:
+    'the leader no longer remembers the outcome of this write, so the write may or may not have been applied',
 };
 
 /**

@@ -224,12 +224,12 @@ export class DataChecks {
     );
     gauge(
       'metad_state_damaged',
-      '1 on a node that serves nothing until its state is repaired, else 0.',
+      '1 while the state database of this node is damaged and the node serves no data, else 0.',
       damage !== null,
     );
     gauge(
       'metad_last_repair_timestamp_seconds',
-      'When this node last replaced a damaged state; 0 = never.',
+      'When this node last replaced a damaged state database; 0 = never.',
       last_repair === null ? 0 : Date.parse(last_repair.time) / 1000,
     );
     gauge(

@@ -53,7 +53,7 @@ export class Suspicion {
     if (reasonOf(error) !== this.#lastLogged)
       logger.error(
         { err: error },
-        'an unexpected error occurred, possibly because the state database is damaged',
+        'an unexpected error occurred, possibly because the state database is damaged; unless the damage is already known, this node requests a consistency check, and may exit if no damage is found',
       );
     this.#lastLogged = reasonOf(error);
     // No consistency check is needed if the state is already set aside, quarantined or replaced. The HTTP thread reads

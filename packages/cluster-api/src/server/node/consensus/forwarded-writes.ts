@@ -95,5 +95,6 @@ export class ForwardedWrites {
   }
 }
 
-export const SKIPPED = 'this node received a snapshot instead of the log entry for this request';
+export const SKIPPED =
+  'this node received a snapshot instead of the log entry for this request, so it does not know the result';
 export const TOO_LATE = 'no quorum confirmed the entry in time';

@@ -214,7 +214,7 @@ function describeChange(last: NodeState, next: NodeState): string {
   if (next.lackOfSpace === null && last.lackOfSpace !== null)
     return 'the disk has free space again, so this node resumes replication';
   if (next.refusal !== null && next.refusal !== last.refusal)
-    return 'this learner was refused and serves nothing until the cluster admits it';
+    return 'the cluster refused this learner as a member, so the learner serves no data until it is admitted';
   if (last.isRemoved !== next.isRemoved)
     return next.isRemoved ? 'removed from the cluster' : 'this node is a member of the cluster again';
   if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;

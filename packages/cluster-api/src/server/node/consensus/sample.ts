@@ -26,7 +26,8 @@ export function takeSample(sources: SampleSources): MetricRegistry {
   samplePeers(sample, sources);
   const help = 'Log lines that were dropped because standard output did not accept them.';
   sample.counter('metad_log_lines_dropped_total', help).inc(droppedLogLines());
-  const invalid = '1 while the settings, keys or tokens on disk would fail at the next start, else 0.';
+  const invalid =
+    '1 while the settings, keys or tokens on disk are invalid and would prevent this node from restarting, else 0.';
   sample.gauge('metad_config_invalid', invalid).set(Number(configOnDisk.isInvalid));
   return sample;
 }
@@ -67,10 +68,14 @@ function nodeGauges({ node, store, transport, config }: SampleSources): Reading[
       node.state.quarantine !== null,
     ],
     ['metad_removed', '1 on a node that was removed from its cluster, else 0.', node.state.isRemoved],
-    ['metad_caught_up', '1 once this node has caught up since its start, else 0.', node.state.caughtUp],
+    [
+      'metad_caught_up',
+      '1 once this node has caught up with the cluster after starting, else 0.',
+      node.state.caughtUp,
+    ],
     [
       'metad_shows_last_state',
-      '1 on a node that has found no leader since its start and serves its last state, else 0.',
+      '1 on a node that has found no leader since its start and serves its local, possibly stale data, else 0.',
       node.state.showsLastState,
     ],
     ['metad_raft_voters', 'Members that vote.', voters],
@@ -127,7 +132,10 @@ function storageGauges({ store, config, disk }: SampleSources): Reading[] {
 function samplePeers(sample: MetricRegistry, { node, transport }: SampleSources): void {
   const status = node.status();
   const gauge = (name: string, help: string) => sample.gauge(name, help, ['peer']);
-  const link = gauge('metad_peer_link', '1 while this node is connected with that member, else 0.');
+  const link = gauge(
+    'metad_peer_link',
+    '1 while this node is connected to the member in the peer label, else 0.',
+  );
   const index = gauge(
     'metad_peer_matched_index',
     'On the leader: index of the last entry that is known to be on the disk of each peer.',

@@ -76,7 +76,7 @@ export class Storage {
     if (bytes > 0 && !this.#disk.admits(bytes)) {
       throw new StoreError(
         'full',
-        'the disk is full, and its reserve is used up; free up space on this disk',
+        'the disk is full, and the space that metad keeps in reserve is used up; free up space on this disk',
       );
     }
     this.#disk.spendReserveOn(() => this.#store.write(ready));

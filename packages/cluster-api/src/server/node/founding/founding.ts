@@ -108,9 +108,9 @@ export class Founding {
       const proposal = this.#proposal;
       if (proposal?.cluster === probe.cluster) return { type: 'found', proposal };
       return wait(
-        `node ${node} at ${this.#members.get(node)} has a cluster already, and the data directory of this node is empty. ` +
+        `node ${node} at ${this.#members.get(node)} has a cluster already, and the data directory of this node is empty (this is node ${this.#node}). ` +
           'If the directory should contain data, stop this node and check whether the disk is mounted; ' +
-          `if the data is lost, run metadctl cluster replace ${this.#node}. If metad was not installed from a package, ` +
+          `if the data is lost, run metadctl cluster replace ${this.#node}. If the data is lost and metad was not installed from a package, instead ` +
           `run metadctl member replace ${this.#node} ${this.#node} ${this.#members.get(this.#node)} ` +
           'with the --endpoints of a member',
       );

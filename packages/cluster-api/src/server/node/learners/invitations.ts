@@ -85,7 +85,10 @@ export function decideJoin(proof: LearnerProof, context: JoinContext): JoinDecis
   const node = learnerIdOf(proof.key);
   const record = membership.nodes.get(node);
   if (record?.invitation !== undefined && record.instance === proof.key) return { type: 'member' };
-  if (record !== undefined) return refuse(`another member has the id ${node}; start with an empty data_dir`);
+  if (record !== undefined)
+    return refuse(
+      `another member has the id ${node}; start with an empty data_dir, so that this node generates a new id`,
+    );
   const decision = decideNewLearner(proof, context);
   if (decision.type === 'refused' || invitedNodes(membership).size < MAX_INVITED_LEARNERS) return decision;
   return refuse(
@@ -109,7 +112,7 @@ function decideNewLearner({ key, invitationKey }: LearnerProof, { stored, now }:
       return { type: 'joins', invitation: invitationIdOf(earlierInvitation.key) };
     if (invitationKey === '')
       return refuse(
-        `this node has left or was absent for too long, and its invitation ${ENDS[state]}; ${ADVICE}`,
+        `this node left the cluster or was removed for being absent for too long, and its invitation ${ENDS[state]}; ${ADVICE}`,
       );
   }
   if (invitationKey === '')

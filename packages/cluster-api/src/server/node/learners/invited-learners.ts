@@ -178,7 +178,7 @@ export class InvitedLearners {
     if (barrier.type !== 'ready' || node.isStopped)
       return {
         type: 'later',
-        reason: 'the voter has no leader with a quorum, so it cannot admit a learner now',
+        reason: 'the voter cannot reach a leader that has a quorum, so it cannot admit a learner now',
       };
     const decision = decide();
     if (decision.type === 'refused') return { type: 'final', reason: decision.reason };

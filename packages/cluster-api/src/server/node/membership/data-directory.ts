@@ -83,7 +83,7 @@ const GATEWAYS_KEPT =
   'the gateway keys in the backup are valid again, including keys that were revoked after the backup was taken; check metadctl gateway list';
 
 const SESSIONS_DROPPED =
-  `session tokens are no longer required, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
+  `session tokens are no longer required from guests, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
   'to keep requiring them, restore the backup with metadctl restore --keep_sessions';
 
 export const ONE_RESTORE_ADVICE = [

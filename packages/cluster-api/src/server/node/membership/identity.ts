@@ -205,7 +205,8 @@ export function describeStart({ node, cluster }: NodeIdentity, isFounding: boole
 /** Returns a warning about a setting that has no effect because the node already has a cluster, or null. */
 export function describeIgnoredStart(start: Start, membership: Membership): string | null {
   const nodes = trustedNodes(membership);
-  if (start.type === 'join') return 'join has no effect, because this node already belongs to a cluster';
+  if (start.type === 'join')
+    return 'the setting join has no effect, because this node already belongs to a cluster';
   if (start.type !== 'initialCluster') return null;
   const memberList = [...nodes].map(([node, { addr }]) => `${node}=${addr}`).join(',');
   const matchesMembership =

@@ -29,7 +29,7 @@ export class ConsensusMetrics extends MetricRegistry {
   );
   readonly leaderChanges = this.counter(
     'metad_raft_leader_changes_total',
-    'How often this node has followed a new leader.',
+    'Number of leader changes that this node has seen.',
   );
   readonly slow = this.gauge(
     'metad_slow',
@@ -43,7 +43,7 @@ export class ConsensusMetrics extends MetricRegistry {
   );
   readonly slowLeaderTransfers = this.counter(
     'metad_slow_leader_transfers_total',
-    'How often this node has started to transfer the leadership because it was slow.',
+    'Number of leadership transfers that this node has started because the node was slow.',
   );
   readonly peerLinks = this.counter(
     'metad_peer_link_events_total',

@@ -64,7 +64,7 @@ export class OwnKeys {
     const key = await readKeyText(text);
     await this.#orWarn(
       this.#save(key.id, text),
-      'cannot save a signing key, so it lasts only until a restart',
+      'cannot save a signing key for identity tokens to disk, so the key will be lost when this node restarts',
     );
     this.#keys.set(key.id, key);
     return key;

@@ -200,7 +200,8 @@ export class SlownessWatch implements SpeedHandlers {
         this.slowness,
         `this node is slow: ${describe(this.slowness)}; see docs/operations/slow-nodes.md`,
       );
-    if (last !== null && this.slowness === null) logger.info('this node is no longer slower than the voters');
+    if (last !== null && this.slowness === null)
+      logger.info('this node is no longer slow compared with the fastest voter');
     this.#updateMetrics();
   }
 

@@ -73,7 +73,7 @@ export class DeletedFiles {
     if (spareBytes() < store.state.usedBytes) return;
     const repair = { time: time(), reason: `${basename(file)} ${DELETED}`, cause: 'deletedFile' } as const;
     if ((await node.replaceState(() => store.rescueState(repair))) === 'done')
-      logger.warn('saved the state in a new file');
+      logger.warn('saved the state in a new file, which replaces the deleted state database');
   }
 }
 

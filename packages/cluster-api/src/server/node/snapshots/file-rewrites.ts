@@ -121,7 +121,7 @@ export class FileRewrites {
       this.progress = null;
       logger.info(
         { index, erasedVersion },
-        'rewrote the state and the log to remove erased values and free pages',
+        'rewrote the state and the log to remove erased values and unused database pages',
       );
       return null;
     } catch (error) {
@@ -185,7 +185,7 @@ export class FileRewrites {
   /** Removes the snapshots and state files from before `index`, once nobody reads them. */
   async #removeOldFiles(index: LogIndex): Promise<void> {
     const { store, sender, removeReplaced } = this.#options;
-    this.progress = 'waiting for the transfer of a snapshot, or for readers of the old state';
+    this.progress = 'waiting to delete the old files, which a snapshot transfer or a read is still using';
     while (!(await store.removeFilesBefore(index))) {
       sender.endInvitedBefore(index);
       await this.#pause();

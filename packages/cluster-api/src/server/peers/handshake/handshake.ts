@@ -192,7 +192,7 @@ function noCommonProtocol(offer: string | undefined, protocols: ProtocolRange): 
   const offered = printable(offer ?? '') || 'nothing';
   return (
     `this node supports ${protocolOffer(protocols)}, but the peer offers ${offered}: their releases are too far apart; ` +
-    'upgrade the older one, if necessary to a release between them first'
+    'upgrade the older one, through an intermediate release if necessary'
   );
 }
 

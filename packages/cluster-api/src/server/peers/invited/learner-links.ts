@@ -164,7 +164,11 @@ export class LearnerLinks implements LearnerAcceptor {
     if (cluster !== self.cluster) {
       handshake.send(VOTER_LINE, null);
       connection.socket.end();
-      this.#reportRefusal(null, remote, 'an invited learner of another cluster has dialled this node');
+      this.#reportRefusal(
+        null,
+        remote,
+        'an invited learner of another cluster tried to connect to this node',
+      );
       return false;
     }
     const laterLists = this.#options.voterLists().filter((list) => list.serial > serial);
@@ -232,7 +236,7 @@ export class LearnerLinks implements LearnerAcceptor {
     if (!this.#options.isMember(node, instance))
       return { type: 'later', reason: 'the learner was removed from the cluster during the handshake' };
     if ((this.#links.get(node)?.peer.run ?? run) === run) return { type: 'admitted' };
-    const reason = `another process is already connected as node ${node}; give each learner a data directory that was empty at its first start`;
+    const reason = `another process is already connected as node ${node}; start each new learner with an empty data directory, not with a copy from another learner`;
     if (!isCopy) return { type: 'later', reason };
     // Two copies may each have links with some voters. A final refusal makes a learner close all its links. So only the
     // leader's refusal is final; otherwise both copies could be refused.

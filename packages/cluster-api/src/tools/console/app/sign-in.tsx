@@ -41,7 +41,8 @@ export function SignIn({
           <Notice tone="bad" title="The token is wrong, expired or revoked">
             <p>
               Enter another one.
-              {hasDrafts() && ' Your unsaved changes are kept if you sign in with a token of the same name.'}
+              {hasDrafts() &&
+                ' Your unsaved changes are kept if you sign in with a token that has the same name as your previous token.'}
             </p>
           </Notice>
         ) : (

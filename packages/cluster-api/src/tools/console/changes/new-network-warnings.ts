@@ -19,6 +19,6 @@ export async function newNetworkWarnings(
     .filter((name) => !known.has(name) && !truncated)
     .map(
       (name) =>
-        `This creates the new network ${name}. No host, range or setting has that name yet: check its spelling.`,
+        `This creates the new network ${name}. No host, range or setting uses that network yet: check its spelling.`,
     );
 }

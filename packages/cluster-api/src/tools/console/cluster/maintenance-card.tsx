@@ -50,7 +50,10 @@ export function MaintenanceCard({ hasGatewayWarnings }: { readonly hasGatewayWar
               )}
               <Backup view={view} />
               {unknown.length > 0 ? (
-                <Line tone="muted" text={`the expiry dates on ${listNodes(unknown)} are not known`} />
+                <Line
+                  tone="muted"
+                  text={`the expiry dates of certificates and credentials on ${listNodes(unknown)} are not known`}
+                />
               ) : (
                 expiries.length === 0 && <Line text="no certificate, invitation or credential expires soon" />
               )}

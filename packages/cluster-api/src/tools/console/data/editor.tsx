@@ -128,7 +128,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             <p>
               Your text is kept.{' '}
               {present.isComplete
-                ? 'Both changes are merged line by line, and you see the result before you save.'
+                ? 'Your edit and the other change are merged line by line, and you see the result before you save.'
                 : 'However, the branch is now too large to edit as a whole. Copy your text, and edit smaller branches one at a time.'}
             </p>
             {present.isComplete && (

@@ -151,7 +151,7 @@ function StoredValues({
       <Empty icon="value" title={path === ROOT ? 'There are no data yet' : 'There is nothing at this path'}>
         <p>
           {path === ROOT
-            ? 'Add a value with New, or with metadctl put.'
+            ? 'Add a value with the New button, or with metadctl put.'
             : 'If the path was deleted, you can undo the deletion in the History tab.'}
         </p>
         {onCreate && (

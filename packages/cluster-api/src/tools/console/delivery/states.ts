@@ -7,14 +7,14 @@ import type { Tone } from '../parts/layout.tsx';
 /** The colour of each state, and a text that follows a number of hosts. */
 export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonly meaning: string }>> = {
   served: { tone: 'good', meaning: 'got a response in the last 10 minutes' },
-  refused: { tone: 'bad', meaning: 'got an error at the last read' },
+  refused: { tone: 'bad', meaning: 'got an error on the most recent read' },
   silent: { tone: 'plain', meaning: 'sent no request in the last 10 minutes' },
   failed: { tone: 'warn', meaning: 'could not apply a change' },
 };
 
 /** Why a guest is refused. */
 export const REASONS: Readonly<Record<RefusalCause, string>> = {
-  tokenMissing: 'a session token is required, and none is sent',
+  tokenMissing: 'a session token is required, but the guest sent none',
   tokenInvalid: 'the session token has expired, or belongs to another host',
   proxy: 'the proxy is no longer listed in the settings of the network',
   neutron: "OpenStack's proxy is no longer accepted",
@@ -22,7 +22,7 @@ export const REASONS: Readonly<Record<RefusalCause, string>> = {
   noAccess: 'the mapping and rules allow none of the requested paths',
   noBootFiles: 'this host has no boot files',
   unregistered: 'the address had no mapping or rules',
-  unavailable: 'the node is unavailable, or too far behind',
+  unavailable: 'the node is unavailable, or lags too far behind the leader',
   overloaded: 'a limit for clients is exceeded',
 };
 

@@ -179,7 +179,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
           <Field
             label="Like the host"
             placeholder="web-1"
-            hint="Optional. Copies the mapping, rules, profiles, tenant and session mode of an existing host, but not that host's own boot files."
+            hint="Optional. Copies the mapping, rules, profiles, tenant and session token setting of an existing host, but not that host's own boot files."
             fault={like !== '' && original === null ? 'There is no host with this name.' : null}
             limit={MAX_NAME_CHARACTERS}
             {...bind('like')}

@@ -237,7 +237,8 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
       </div>
       <footer class="muted">
         The client sees {visible} of {count(leaves.length, 'value')} here.
-        {(truncated || answer.truncated) && ' There are more: enter a longer path to see them.'}
+        {(truncated || answer.truncated) &&
+          ' There are more values than listed: enter a more specific path to see them.'}
         {answer.status === 413 && ' The whole response is too large, so the client gets 413.'}
       </footer>
     </>

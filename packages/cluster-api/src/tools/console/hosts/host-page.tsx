@@ -195,7 +195,7 @@ function Host({
       {host.next !== undefined && (
         <Notice
           tone="warn"
-          title="A released address of this host had a different mapping or different rules"
+          title="An address that this host has released had a different mapping or different rules than the host"
         >
           <p>
             The host's next address in that network will get no more access than the released address had. See{' '}

@@ -199,7 +199,7 @@ function conflictWarnings(
   if (!hasConflict || added.length + removed.length === 0) return warnings;
   const result = after.map(({ address }) => address).join(', ') || 'none';
   return [
-    `Somebody else has changed the addresses meanwhile. With both changes, the host has ${result}.`,
+    `Somebody else has changed the addresses meanwhile. After their change and yours, the host has ${result}.`,
     ...warnings,
   ];
 }

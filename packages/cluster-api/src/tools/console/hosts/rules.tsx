@@ -239,7 +239,7 @@ function Editor({
         {(hasDifferingAddresses(host) || host.next !== undefined) && (
           <Notice
             tone="warn"
-            title="All addresses get these rules. The preview covers only the selected address."
+            title="All addresses of this host get these rules. The preview covers only the selected address."
           />
         )}
         {hasConflict && (
@@ -295,7 +295,10 @@ function Preview(change: RuleChange) {
         <>
           <GainsAndLosses gains={listOf(gains)} losses={listOf(losses)} />
           {unchecked.length > 0 && (
-            <Notice tone="warn" title="The host may gain or lose access to more values">
+            <Notice
+              tone="warn"
+              title="The host may gain or lose access to more values than the preview lists"
+            >
               <p>
                 The preview checks up to {count(MAX_VALUES, 'value')} of a branch. It is incomplete for{' '}
                 {shortened(unchecked.join(', '))}.

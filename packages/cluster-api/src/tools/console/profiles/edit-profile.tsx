@@ -64,7 +64,7 @@ export function ProfileEditor({
       />
       {scopes.admin === true && (
         <Check
-          label="Merge: add this profile's user-data and vendor-data to those of earlier profiles"
+          label="Merge: add this profile's user-data and vendor-data to those of earlier profiles in a host's profile list"
           checked={merge ?? merges}
           onChange={(next) => onChange({ ...draft, merge: next })}
         />

@@ -114,7 +114,9 @@ function Details({ of: { name, tenant, merge, hosts } }: { readonly of: ManagedP
           ['Tenant', tenant && <Text key="tenant" of={tenant} />],
           [
             'Merge',
-            merge ? 'Its user-data and vendor-data are merged with those of earlier profiles.' : null,
+            merge
+              ? 'Its user-data and vendor-data are merged with those of the profiles that a host lists before this one.'
+              : null,
           ],
           ['Data', <DataLink key="data" path={profilePathOf(name)} />],
           [

@@ -8,7 +8,7 @@ import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/
 
 /** Replaces the API's advice, which refers to HTTP parameters, by advice in terms of the console. */
 const REMEDIES: RemedyTexts = {
-  takeOver: 'release the address first, or take it over',
+  takeOver: 'remove the address from its current owner first, or take it over',
   overwrite: 'choose below whether to overwrite the later change',
   expose: 'check those later changes, then choose below whether to restore the data',
   readHistory: '',

@@ -60,7 +60,7 @@ export function applyCommand(options: ProgramOptions): Command {
     .argument('<folder|file>', 'Folder or file to apply, or - to read standard input', parseFile)
     .option(
       '--prune <path|network>',
-      'Also delete whatever the applied files do not define below this data path (such as /nodes) or in this network (repeatable)',
+      'Also delete everything below this data path (such as /nodes) or in this network, unless the applied files define it (repeatable)',
       collect(parseScope),
     )
     .option(

@@ -78,11 +78,11 @@ export async function findSpared(
   const warnings: string[] = [];
   if (paths.length > 0)
     warnings.push(
-      `--prune keeps ${plural(paths.length, 'value')} of enrolled hosts, such as ${named}; to remove one, use metadctl delete PATH, or list its host under "hosts" in the files`,
+      `--prune keeps ${plural(paths.length, 'value')} of enrolled hosts, such as ${named}; to remove one, use metadctl delete PATH, or list its host under "hosts" in the files. Enrolled hosts are hosts that were registered automatically`,
     );
   if (records.length > 0)
     warnings.push(
-      `--prune keeps ${plural(records.length, 'enrolled host')}; metadctl host prune removes enrolled hosts whose VM no longer exists`,
+      `--prune keeps ${plural(records.length, 'enrolled host')}; metadctl host prune removes enrolled (automatically registered) hosts whose VM no longer exists`,
     );
   return { hosts, warnings, differing: differing.length };
 }

@@ -82,7 +82,7 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const hostWithReleasedGrants = [...actual.hosts.values()].find(({ next }) => next !== undefined);
   if (hostWithReleasedGrants !== undefined)
     session.warn(
-      `some hosts limit their next address to the access that a removed address had, and the export omits these limits. If you apply the export to another cluster, a new address of such a host could get more access. For an example, run metadctl host show ${hostWithReleasedGrants.name}`,
+      `the export omits an access limit of some hosts: an address was removed from each, and the next address that the host gets may read no more than the removed address could. If you apply the export to another cluster, a new address of such a host could get more access. For an example, run metadctl host show ${hostWithReleasedGrants.name}`,
     );
   const isExcluded = matcherOf(flags.exclude ?? []);
   for (const pattern of flags.exclude ?? [])

@@ -198,7 +198,7 @@ function findAbove(
 function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: boolean): CommandError {
   const advice = isRemovable
     ? `delete them, or use metadctl apply with --prune ${path}`
-    : '--prune cannot remove them, because some are excluded or belong to an enrolled host';
+    : '--prune cannot remove them, because some are excluded or belong to an enrolled (automatically registered) host';
   return new CommandError(
     locations.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
     EXIT.conflict,

@@ -80,7 +80,10 @@ export class HostPlanner {
       for (const address of [...addresses, ...macs]) {
         const other = this.#desiredOwners.get(address);
         if (other !== undefined)
-          this.#refuse(name, `the files give ${address} to ${other} and to ${name}; keep one`);
+          this.#refuse(
+            name,
+            `the files give ${address} to ${other} and to ${name}; remove the address from one of these hosts`,
+          );
         this.#desiredOwners.set(address, name);
       }
     if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
@@ -342,7 +345,7 @@ export class HostPlanner {
     const actual =
       this.#actual.hosts.get(name)?.addresses.filter((one) => !this.#desired.sharedAddresses.has(one)) ?? [];
     if (actual.length === 0 || actual.some((one) => addresses.includes(one))) return;
-    const text = `${name} exists with the address ${actual[0]}, and this row replaces all its addresses; if the row describes a different machine, change the name in the row, or that machine will be able to read the existing host's data`;
+    const text = `${name} exists with the address ${actual[0]}, and this row replaces all its addresses; if the row describes a different machine, change the name in the row. Otherwise that machine will be able to read the existing host's data`;
     this.warnings.push(this.#desired.locations.locate(`hosts/${name}`, text));
   }
 

@@ -93,7 +93,7 @@ export function explainFailure(
   isInterrupted: boolean,
 ): unknown {
   if (!(error instanceof Error)) return error;
-  const done = `${plural(results.length, 'write')} succeeded, up to version ${results.at(-1)?.version}; run the command again for the rest`;
+  const done = `${plural(results.length, 'write')} succeeded, up to version ${results.at(-1)?.version}; run the command again to make the remaining changes`;
   // The write that was under way can still take effect.
   if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: at least ${done}\n`);
   if (isInterrupted) return error;

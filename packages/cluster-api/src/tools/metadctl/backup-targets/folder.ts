@@ -30,7 +30,7 @@ const MAX_PLACE_FILE_BYTES = 1024;
 export class Folder implements BackupTarget {
   readonly location: string;
   readonly listingPausesMs = [];
-  readonly missingAdvice = 'if this folder is on a share, check that the share is mounted';
+  readonly missingAdvice = 'if this folder is on a network share, check that the share is mounted';
 
   constructor(path: string) {
     this.location = join(resolve(path), '/');

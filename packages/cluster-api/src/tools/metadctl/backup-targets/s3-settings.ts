@@ -111,7 +111,9 @@ function baseOf(bucket: string, given: URL | undefined, region: string, env: Nod
   if (style !== 'virtual')
     throw invalid(`AWS_S3_ADDRESSING_STYLE: expected path or virtual, not ${JSON.stringify(style)}`);
   if (isIP(url.hostname.replace(/^\[|\]$/g, '')) !== 0)
-    throw invalid('AWS_S3_ADDRESSING_STYLE: virtual needs a host name in AWS_ENDPOINT_URL, not an address');
+    throw invalid(
+      'AWS_S3_ADDRESSING_STYLE: virtual needs a host name in AWS_ENDPOINT_URL, not an IP address',
+    );
   return `${url.protocol}//${bucket}.${url.host}${root}`;
 }
 

@@ -148,7 +148,7 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
     );
   if (isUrl(destination) && OBJECT_URL.test(destination))
     throw new CommandError(
-      'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX, and end it in / if the prefix ends in .backup, .gz or .age',
+      'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX, without a file name. If your prefix really ends in .backup, .gz or .age, end it in /',
       EXIT.usage,
     );
   const target = targetAt(destination, { interruption: () => signal });

@@ -18,7 +18,10 @@ export function backupPlaceCommand(options: ProgramOptions): Command {
     .description(
       'List or retire backup places: the folders and buckets that hold the backups of the cluster.',
     )
-    .addHelpText('after', '\nTo list all backups in one place, run metadctl backups PLACE.')
+    .addHelpText(
+      'after',
+      '\nTo list the backups in one of these folders or buckets, run metadctl backups PLACE.',
+    )
     .addCommand(
       manageCommand(
         'list',

@@ -30,7 +30,9 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
   print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
   print(`  checksum ${restored.backup.checksum}`);
   if (restored.backup.confirmedBy.length === 0)
-    print('  unconfirmed: no quorum confirmed the data in this backup, so check your most important values');
+    print(
+      '  unconfirmed: no quorum confirmed the data in this backup, so it may contain undetected damage; check your most important values',
+    );
   print(`  new cluster ${restored.cluster} with node ${id}, at version ${restored.version}`);
   print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
   print("  also pass the node's token and TLS settings, if it has any, for example with --config FILE");

@@ -32,7 +32,7 @@ export class ClusterContext {
       `To work on that context's cluster, use the keys in ${dirname(existing.token_file)}. `;
     throw conflict(
       `the context ${this.name} exists, and does not use the keys in ${keys.path}. ${same ?? ''}` +
-        'For another cluster, choose a name with --context',
+        'For another cluster, choose a different context name with --context',
     );
   }
 
@@ -56,7 +56,7 @@ export class ClusterContext {
   refuseLostKeys(): void {
     if (this.endpoints.length === 0 || existsSync(this.#keys.tokenFile)) return;
     throw conflict(
-      `the context ${this.name} needs ${this.#keys.tokenFile}, which is missing. Restore that directory from your backup. ` +
+      `the context ${this.name} needs ${this.#keys.tokenFile}, which is missing. Restore the key directory from your backup. ` +
         `If the cluster is gone for good, run metadctl context remove ${this.name}`,
     );
   }

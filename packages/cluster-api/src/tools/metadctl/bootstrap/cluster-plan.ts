@@ -26,7 +26,7 @@ export async function planCluster(addresses: readonly string[], sources: Sources
   // The record is written before any key, so these tokens are not from `init`.
   if (saved === null && keys.hasTokens)
     throw conflict(
-      `${keys.path} has the tokens of an existing cluster. To add nodes to it, pass --add. For another cluster, pass --dir`,
+      `${keys.path} has the tokens of an existing cluster. To add nodes to it, pass --add. For another cluster, pass --dir with a different directory`,
     );
   const planned: ClusterRecord = saved ?? {
     nodes: addresses.map((address, at) => ({ id: at + 1, address })),

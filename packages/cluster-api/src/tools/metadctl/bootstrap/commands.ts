@@ -119,7 +119,7 @@ export function addAddress(raw: string, earlier: readonly string[] = []): readon
     throw new InvalidArgumentError('expected each machine once');
   if (addresses.length > MAX_NODES)
     throw new InvalidArgumentError(
-      `expected at most ${MAX_NODES} voters; for more nodes, run metadctl member invite`,
+      `expected at most ${MAX_NODES} voters; to add more nodes as non-voting learners, run metadctl member invite`,
     );
   return addresses;
 }

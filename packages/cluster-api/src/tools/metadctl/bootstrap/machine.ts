@@ -55,7 +55,7 @@ export class Machine {
   async run(script: string, values: Values = {}, input?: RunOptions['input']): Promise<string> {
     if (this.#lock === 'lost')
       throw new CommandError(
-        `${this.address}: the connection that held the lock on this machine was closed; run this command again`,
+        `${this.address}: the connection that locked that machine against other metadctl commands was closed; run this command again`,
         EXIT.unavailable,
       );
     return this.#outputOf(await this.#start(`${ONE_AT_A_TIME}\n${script}`, values, { input }));

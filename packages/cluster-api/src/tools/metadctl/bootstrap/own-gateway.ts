@@ -41,7 +41,9 @@ export async function checkGateway(wanted: Bridged, { keys, options }: Job): Pro
   const own = readGatewayFile(fileIn(keys));
   const installed = readGatewayFile(INSTALLED);
   if (installed !== null && installed.key.trim() !== own?.key.trim())
-    throw conflict(`this machine has a gateway already; leave out --bridge, or move ${INSTALLED} away`);
+    throw conflict(
+      `this machine has a gateway already; leave out --bridge to keep that gateway, or move ${INSTALLED} away to replace it`,
+    );
   const isWanted = ({ network, bridge = wanted.bridge }: { network: string; bridge?: string | undefined }) =>
     network === wanted.network && bridge === wanted.bridge;
   if ((installed ?? own)?.networks.some(isWanted) === false)

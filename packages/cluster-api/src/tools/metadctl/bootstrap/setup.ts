@@ -36,7 +36,8 @@ export async function setup(
 ): Promise<void> {
   const { dry_run: isDryRun, ...others } = flags;
   const [other] = Object.keys(others);
-  if (path !== undefined && other !== undefined) throw usage(`--${other} is only for setup without a file`);
+  if (path !== undefined && other !== undefined)
+    throw usage(`--${other} is only for setup without a file, which creates a single-node cluster`);
   if (path === undefined && isDryRun) throw usage('--dry_run needs a node setup file');
   if (flags.network !== undefined && flags.bridge === undefined) throw usage('--network needs --bridge');
   if (path === undefined) {

@@ -149,7 +149,7 @@ function refuseOtherNode(file: NodeFile, wanted: Settings): void {
   if (found.length === 0) return;
   throw conflict(
     `this machine has the keys, settings or data of another node: ${found.join(', ')}. ` +
-      'If you still need that node, use the keys of its cluster, or another machine. If not, stop the node and move the listed files away',
+      'If you still need that node, use the keys of its cluster, or set up another machine. If you no longer need that node, stop it and move the listed files away',
   );
 }
 

@@ -79,7 +79,7 @@ function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict,
     return fail(`it does not trust the CA; ${EDIT}, and restart metad-gateway`);
   return problems.some(({ kind }) => kind === 'shared')
     ? fail(
-        'several hypervisors share its configuration file, so this check could miss one that is stopped; run metadctl gateway add for each hypervisor',
+        'several hypervisors share its configuration file, so this check could miss a hypervisor whose gateway is stopped; run metadctl gateway add for each hypervisor',
       )
     : { passed: true };
 }

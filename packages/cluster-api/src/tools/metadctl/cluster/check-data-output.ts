@@ -106,7 +106,7 @@ export function conclude(checked: Checked): Conclusion {
   const quarantined = nodes.filter((node) => isTrusted(node) && node.role === 'quarantined');
   if (quarantined.length > 0)
     return {
-      text: `${text}. In quarantine: ${listNodes(quarantined)}; metadctl check health says what to do`,
+      text: `${text}. In quarantine: ${listNodes(quarantined)}; metadctl check health says what to do. A node in quarantine is excluded from the cluster until it is rebuilt`,
       exitCode: EXIT.failed,
     };
   const differs = ({ verdict, damage }: Compared) =>
@@ -128,7 +128,7 @@ export function whyNotTrusted(checked: Checked, voter: number): string | null {
       ? `it is waiting for a repair: ${printable(node.damage)}`
       : 'it has not reported a hash of its data';
   if (node.hash === null) return 'its state database is corrupt';
-  return node.verdict === 'outvoted' ? 'a majority of the voters agrees on different data' : null;
+  return node.verdict === 'outvoted' ? 'its data differs from the data of a majority of the voters' : null;
 }
 
 /** Whether a member has replaced its state between two consistency checks, as far as its status shows. */

@@ -130,7 +130,7 @@ async function imposeRows(
   // All nodes then agree, but on the data that the operator has decided against.
   if (wasRepairedBetween(checked, result, trust))
     throw new CommandError(
-      `the data of node ${trust} was replaced while this command was running, by a majority or by another --trust; to recover that data, follow "The majority was wrong" in docs/operations/incidents.md`,
+      `the data of node ${trust} was replaced while this command was running, either with the majority's data or by another metadctl check data --trust; to recover the node's previous data, follow "The majority was wrong" in docs/operations/incidents.md`,
     );
   if (output === 'table') print('\nConsistency check after the repair:');
   report(result, session, { trusted: trust, replaced: idsOf(replaced) });

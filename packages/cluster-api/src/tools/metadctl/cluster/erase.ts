@@ -88,7 +88,10 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   if (output === 'table') print(text);
   if (!flags.yes) await confirm(`Erase ${printable(preview.path)} permanently?`, signal);
   const { version } = await client.erase(path, { signal });
-  if (output === 'table') print(`Erased in version ${version}. Each node now rewrites its files.`);
+  if (output === 'table')
+    print(
+      `Erased in version ${version}. Each node now rewrites its files to remove the values from its disk.`,
+    );
   const unfinishedMembers = await waitForNodes(version, flags.timeout, session);
   show(
     {

@@ -62,7 +62,7 @@ export class MemberChanges {
     refuseInvited(
       view.asked,
       id,
-      `node ${id} is an invited learner, which can't vote; to add a voter, start a node with --standby, and run metadctl member add`,
+      `node ${id} is an invited learner (a read-only node that has joined with an invitation), which can't vote; to add a voter, start a node with --standby, and run metadctl member add`,
     );
     const { isVoter } = expectMember(view, id);
     if (!isVoter) {
@@ -78,7 +78,9 @@ export class MemberChanges {
     const { isVoter, isConnected, address } = expectMember(view, id);
     if (isVoter) {
       if (view.asked.id === id)
-        throw new CommandError(`node ${id} can't demote itself; specify another node with --endpoints`);
+        throw new CommandError(
+          `node ${id} can't demote itself; send this command to another node with --endpoints`,
+        );
       if (!isConnected)
         throw new CommandError(`node ${id} can't be reached; start it, or run metadctl member remove ${id}`);
       await this.#setVoters((voters) => without(voters, id));
@@ -107,12 +109,12 @@ export class MemberChanges {
     refuseInvited(
       view.asked,
       old,
-      `node ${old} is an invited learner, which can't be replaced; run metadctl member remove ${old}, and invite another one`,
+      `node ${old} is an invited learner (a read-only node that has joined with an invitation), which can't be replaced; run metadctl member remove ${old}, and invite another node with metadctl member invite`,
     );
     refuseInvited(
       view.asked,
       id,
-      `node ${id} is an invited learner, which can't replace a node; start the new one with --standby`,
+      `node ${id} is an invited learner (a read-only node that has joined with an invitation), which can't replace a node; start the replacement node with --standby`,
     );
     const member = findMember(view, old);
     // Two members can't share an id or an address, so the old one must leave first.
@@ -177,7 +179,9 @@ export class MemberChanges {
     const { voters: present, members } = await this.#waitUntilStable();
     const voters = choose(present);
     if (voters.length === 0)
-      throw new CommandError('this is the only voter; add another one first, with metadctl member add');
+      throw new CommandError(
+        'this change would remove the only voter; add another voter first, with metadctl member add',
+      );
     const unreachable = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
     if (2 * unreachable.length >= voters.length) {
       const reason = `a quorum of the remaining voters needs ${listNodes(unreachable)}, which can't be reached`;

@@ -60,7 +60,7 @@ async function tellEachNode(
         refuseInvited(
           status,
           id,
-          `node ${id} is an invited learner, which has no address to record: it connects to the voters from wherever it runs`,
+          `node ${id} is an invited learner (a read-only node that has joined with an invitation), which has no address to record: it connects to the voters from wherever it runs`,
         );
       await client.cluster.moveMembers(addresses, options);
     }),

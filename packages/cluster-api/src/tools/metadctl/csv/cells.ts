@@ -74,7 +74,9 @@ export function parseInterfaceAddress(text: string): string {
   const range = `${addressOf(address)}/${bits}`;
   const read = bits < max - 1 ? readRange(range) : null;
   if (read?.type === 'ok' && read.value === range)
-    throw new InvalidArgumentError('This is a subnet, not a machine. For a range, use metadctl range set.');
+    throw new InvalidArgumentError(
+      'This is a subnet, not a machine. To give a whole IP range access to metadata, use metadctl range set.',
+    );
   return address;
 }
 

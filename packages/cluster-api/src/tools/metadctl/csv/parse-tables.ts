@@ -48,7 +48,7 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
       const swallowedAt = isFirstLineRow || line === header.line ? areLaterLinesRows.indexOf(true) : -1;
       if (swallowedAt >= 0)
         throw new FileError(
-          `${file}:${line}: a quote opens a cell that continues into the row in line ${line + swallowedAt + 1}; remove the quote, or write the value instead of a ditto mark`,
+          `${file}:${line}: a quote opens a cell that continues into the row in line ${line + swallowedAt + 1}; remove the quote, or, if it means "same as above", write the value instead`,
         );
     }
     if (line > header.line) tables.add({ line, cells });

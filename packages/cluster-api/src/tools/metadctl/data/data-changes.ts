@@ -34,7 +34,7 @@ export function describeLeftoverItems({ lists, values, branches }: Leaves, befor
   }
   return [...listsWithLeftovers].map(
     (list) =>
-      `${list} keeps old items that are not in the new list; to remove them, put the list at ${list} with --replace`,
+      `${list} keeps old items that are not in the new list; to remove them, run metadctl put ${list} --replace with a file that contains only the list`,
   );
 }
 

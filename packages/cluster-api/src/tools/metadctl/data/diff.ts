@@ -121,7 +121,10 @@ async function compareWith(other: string, here: DataSource, flags: FormatFlags):
   const { values: ours } = await readContent(here.client, here.path, here.signal);
   const theirs = await readOther(other, here, flags);
   if (ours.size === 0 && theirs.size === 0)
-    throw new CommandError(`there is nothing at ${here.path}, neither here nor in ${other}`, EXIT.notFound);
+    throw new CommandError(
+      `there is nothing at ${here.path}, neither in this cluster nor in ${other}`,
+      EXIT.notFound,
+    );
   const changes = [...new Set([...ours.keys(), ...theirs.keys()])]
     .filter((path) => ours.get(path) !== theirs.get(path))
     .sort()

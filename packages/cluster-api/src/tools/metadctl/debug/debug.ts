@@ -109,7 +109,7 @@ function hasFiles({ files }: Collected): boolean {
 function findProblems(nodes: readonly Collected[], quotesErrors: boolean): string[] {
   const problems = nodes.flatMap(({ host, failures, diagnostics }) => {
     if (diagnostics?.consensus === null)
-      return `${host}: the consensus thread did not respond, so its data is missing. Check the node's disk, and restart the node if the thread remains stuck`;
+      return `${host}: the consensus thread did not respond, so its diagnostics are missing from the bundle. Check the node's disk, and restart the node if the thread remains stuck`;
     const error = failures[0]?.error;
     if (error === undefined) return [];
     const parts = failures.map(({ part }) => part).join(', ');

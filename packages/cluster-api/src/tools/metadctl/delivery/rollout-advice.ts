@@ -62,7 +62,7 @@ function adviceOnClaims(rollout: GateResult, flags: GateFlags): string[] {
   if (counts.delivered > 0)
     lines.push(
       'A host in the state delivered was sent the version, but has not confirmed applying it. Check its metad-agent, or add applied=VERSION to its requests.',
-      'Without --applied, delivery alone is enough. To ignore hosts without recent requests, add --active TIME.',
+      'If you only need the version to be sent to the hosts, run this command without --applied. To ignore hosts without recent requests, add --active TIME.',
     );
   if (counts.idle > 0 && (counts.applied ?? 0) < minApplied)
     lines.push(
@@ -98,11 +98,11 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
 }
 
 function adviceOnUnreachable({ node, awaySince }: UnresponsiveNode, { active }: GateFlags): string {
-  const remedy = `start or repair the node, or run metadctl member remove ${node} and use --active TIME`;
+  const remedy = `start or repair the node, or run metadctl member remove ${node} and use --active TIME to consider only recent requests`;
   if (awaySince === undefined)
     return `Node ${node} did not respond, and may have served some of the hosts in the state unknown; ${remedy}.`;
   const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;
   const shorter =
-    active === undefined || active >= awayMs ? 'with an --active duration shorter than that' : 'again';
+    active === undefined || active >= awayMs ? 'with an --active duration shorter than that outage' : 'again';
   return `Node ${node} has been unreachable for ${formatMs(awayMs)}. Start the node, or ignore it by running this command ${shorter}.`;
 }

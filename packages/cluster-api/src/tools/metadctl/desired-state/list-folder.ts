@@ -70,7 +70,9 @@ export function listFolder(folder: string): FolderListing {
         continue;
       }
       if (entry.isSymbolicLink() && !staysInside(path, realFolder))
-        throw new FileError(`${path} is a link that leads out of ${folder}, or to a hidden file`);
+        throw new FileError(
+          `${path} is a link that leads out of ${folder}, or to a hidden file; such links are not followed, so replace the link with a copy`,
+        );
       const kind = entry.isSymbolicLink() ? statSync(path) : entry;
       if (kind.isDirectory()) walk([...names, entry.name], realFolder);
       else if (kind.isFile()) files.push([...names, entry.name]);

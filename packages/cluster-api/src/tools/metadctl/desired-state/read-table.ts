@@ -211,12 +211,12 @@ class RowReader {
     const where = locationOf(this.#file, line);
     const firstAddress = hasAddressColumn(columns) ? Math.min(...columns.addresses, ...columns.macs) : 0;
     if (cells.length <= Math.max(columns.name, firstAddress))
-      this.#fail(line, 'this row has fewer cells than the header; fill or remove it');
+      this.#fail(line, 'this row has fewer cells than the header; add the missing cells, or remove the row');
     const withoutHeading = cells.findIndex((cell, at) => !this.#keys[at] && cell.trim() !== '');
     if (withoutHeading >= 0 && (withoutHeading >= this.#keys.length || this.#flags.data_column === undefined))
       this.#fail(
         line,
-        `column ${withoutHeading + 1} has no heading; add one, or put quotes around a cell with a separator`,
+        `column ${withoutHeading + 1} has no heading; add one, or, if a cell in this row contains the column separator, put quotes around that cell`,
       );
     // Inventories also list gateways and free addresses, or patch panels and templates.
     if (name === '' || (texts.length === 0 && !isHostName(name))) {
@@ -338,7 +338,10 @@ class RowReader {
       locations.note(`hosts/${name}`, locationOf(file, line));
       if (addresses.length > 0 || this.#desired.mustExist.has(name)) continue;
       if (listed.length === 0 && /^(?:totals?|sum|count)$/i.test(name))
-        this.#fail(line, `"${name}" has no address, and looks like a summary; remove the row`);
+        this.#fail(
+          line,
+          `"${name}" has no address, and looks like a summary row rather than a host; remove the row`,
+        );
       this.#warn(
         'have no address',
         `${file}:${line}: ${name} has no address ${listed.length > 0 ? 'of its own ' : ''}in the table`,

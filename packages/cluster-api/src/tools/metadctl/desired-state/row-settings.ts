@@ -117,12 +117,14 @@ export class RowSettingsReader {
 }
 
 function parseMetaValue(text: string): string {
-  if (DITTO.test(text)) throw new InvalidArgumentError('Write the value instead of a ditto mark.');
+  if (DITTO.test(text))
+    throw new InvalidArgumentError('Write the value instead of a ditto mark ("same as above").');
   return text;
 }
 
 function parseTenant(text: string): string {
-  if (DITTO.test(text)) throw new InvalidArgumentError('Write the tenant instead of a ditto mark.');
+  if (DITTO.test(text))
+    throw new InvalidArgumentError('Write the tenant instead of a ditto mark ("same as above").');
   if (HOST_SETTINGS.tenant.safeParse(text).success) return text;
   throw new InvalidArgumentError('A tenant name has up to 255 printable characters.');
 }

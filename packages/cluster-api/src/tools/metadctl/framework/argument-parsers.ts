@@ -15,13 +15,15 @@ const NAME_RULE = 'A name has up to 253 letters, digits, dots and hyphens';
 
 export function parseHostName(text: string): string {
   if (isHostName(text)) return text;
-  throw new InvalidArgumentError(`${NAME_RULE}, and comes before the address.`);
+  throw new InvalidArgumentError(
+    `${NAME_RULE}, and must not be an IP address. If you also pass an address, put the name first.`,
+  );
 }
 
 /** Parses a host name from a file. Its error leaves out the advice on the order of arguments. */
 export function parseListedHostName(text: string): string {
   if (isHostName(text)) return text;
-  throw new InvalidArgumentError(`${NAME_RULE}.`);
+  throw new InvalidArgumentError(`${NAME_RULE}, and must not be an IP address.`);
 }
 
 export function parseProfileName(text: string): string {

@@ -287,7 +287,7 @@ function markCommand(word: 'off' | 'on', options: ProgramOptions): Command {
     withClient(command, options, async (session) => {
       await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
       const text = off
-        ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared by metadctl gateway on ${name}, when the gateway next starts, or when it contacts the cluster more than an hour from now`
+        ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared when you run "metadctl gateway on ${name}", when the gateway next starts, or when it contacts the cluster more than an hour from now`
         : `the gateway ${name} is not marked as off; metadctl check health shows a warning if it stops reporting`;
       session.show({ name, off }, { table: () => text, value: () => name });
     }),
@@ -360,7 +360,9 @@ function parseName(text: string): string {
 
 function parseFile(text: string): string {
   if (text !== '-') return text;
-  throw new InvalidArgumentError('Expected a file: the private key is never printed.');
+  throw new InvalidArgumentError(
+    'Expected a file name instead of "-", because the private key is never printed.',
+  );
 }
 
 function parsePatterns(text: string, earlier: readonly string[] = []): string[] {

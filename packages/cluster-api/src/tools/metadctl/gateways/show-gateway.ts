@@ -34,7 +34,7 @@ export async function requireStatuses({ client, signal }: ManageSession): Promis
   } catch (error) {
     if (statusOf(error) !== 404) throw error;
     throw new CommandError(
-      'this node runs a release that does not report the status of gateways; upgrade all nodes',
+      'the node that responded runs a release that does not report the status of gateways; upgrade all nodes',
     );
   }
 }

@@ -73,7 +73,7 @@ export function changedValuesAdder(
     } catch (error) {
       if (statusOf(error) !== 403) throw error;
       const warning =
-        'this credential may not read all boot files and profiles, so changed values are not shown';
+        'this credential is not allowed to read some boot files or profiles, so changed values are not shown';
       return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
     }
   };

@@ -166,7 +166,8 @@ function formatView(view: ClientView): string {
     branches.some(({ leaves }) => leaves.length > 0),
   );
   if (lacksBootFiles && !hasValues) return [...refusals, adviseBootFiles(view)].join('\n');
-  const heading = refusals.length === 0 ? [] : ['Requests that are not refused see the following:'];
+  const heading =
+    refusals.length === 0 ? [] : ['Apart from the refusals above, the client sees the following:'];
   return [...refusals, ...heading, formatContent(view)].join('\n');
 }
 
@@ -228,7 +229,7 @@ function notesOf({ ip, path, answer, truncated }: Explanation): string[] {
 
 function cutNote(ip: string, path: string): string[] {
   return [
-    `This covers only the first ${MAX_VALUES} values at ${path}. For others, run metadctl explain ${ip} PATH.`,
+    `This explanation covers only the first ${MAX_VALUES} values at ${path}. For the other values, run metadctl explain ${ip} PATH.`,
   ];
 }
 

@@ -172,7 +172,7 @@ function withAdvice<T>({ command, name }: Call, asking: Promise<T>, session: Man
       if (statusOf(other) !== 403) throw other;
     });
     const message = printable(
-      refusalText(error, { takeOver: 'release it first, or take it over (--take-over)' }),
+      refusalText(error, { takeOver: 'release the address first, or reassign it with --take-over' }),
     );
     const label = status === 404 ? await describeLabel(name, session) : null;
     throw new CommandError(

@@ -126,7 +126,7 @@ function identifiersOf(
         while (taken.has(name)) name += '_';
         taken.add(name);
         warn(
-          `several names would become ${prefix}${simpleName}, so ${JSON.stringify(text)} is written as ${prefix}${name}`,
+          `several names would become ${prefix}${simpleName} in the Ansible inventory, so ${JSON.stringify(text)} is written as ${prefix}${name}`,
         );
       }
       names.set(text, prefix + name);

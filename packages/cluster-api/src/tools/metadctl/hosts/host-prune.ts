@@ -55,7 +55,7 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
     left > 0 ? [`one write removes at most ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [];
   if (hosts.length > 0 && uuidsOnly.length > 0)
     warnings.push(
-      `the gateway ${uuidsOnly[0]} reports only the UUIDs of its VMs, so a stopped VM that is transient or has a new UUID appears to be deleted; upgrade the gateway, or check the list of hosts to remove`,
+      `the gateway ${uuidsOnly[0]} reports only the UUIDs of its VMs, so a stopped VM that is transient or has a new UUID appears to be deleted; upgrade the gateway, or check that the VMs of the listed hosts no longer exist`,
     );
   if (session.output !== 'table')
     warnings.push(

@@ -30,7 +30,9 @@ export function enrollCommand(options: ProgramOptions): Command {
           .enroll(nic, { signal: session.signal })
           .catch((error: unknown) => {
             if (statusOf(error) === 404)
-              throw new CommandError('this node is too old for host enroll; upgrade it');
+              throw new CommandError(
+                'the node that responded runs a release that is too old for host enroll; upgrade that node',
+              );
             throw error instanceof Error && statusOf(error) === 409
               ? new CommandError(printable(error.message), EXIT.conflict)
               : error;

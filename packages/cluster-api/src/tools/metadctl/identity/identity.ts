@@ -182,7 +182,7 @@ function withdrawCommand(options: ProgramOptions): Command {
         );
         showDone(
           version,
-          'Revoked. Verifiers may accept the affected tokens until they fetch the key set again.',
+          'Revoked. Services that verify identity tokens may still accept the affected tokens until they fetch the key set again.',
           session,
         );
       }),

@@ -129,7 +129,7 @@ export class EtcdClient {
       { ...range, ...more },
       {
         [CODE.invalid]: 'log in with --source-user and --source-password-file',
-        [CODE.denied]: `this user may not read ${name}; grant it read access, or choose a --prefix that it may read`,
+        [CODE.denied]: `the etcd user may not read ${name}; grant the user read access in etcd, or choose a --prefix that the user may read`,
         [CODE.outOfRange]: `etcd was compacted while the import read revision ${this.#revision}; nothing was written, so run the command again`,
         [CODE.unauthenticated]:
           "the etcd login has expired; run the command again, or raise the lifetime of etcd's tokens",

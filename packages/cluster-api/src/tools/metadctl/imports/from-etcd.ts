@@ -50,7 +50,7 @@ export async function readEtcd(
   // etcd does not record which prefix a group was started with.
   if (prefix !== ROOT && groups.size === 0 && seen.size > 1)
     buffer.note(
-      `the import assumes that the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some of them used another prefix in the original Metad, select the groups to import with --group`,
+      `the import assumes that the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; a group is a set of mappings and access rules in the original, etcd-based Metad. If some groups used another prefix, pass --group for only the groups that used ${prefix}`,
     );
   const others = await etcd.countUnread();
   if (others !== 0)

@@ -18,7 +18,7 @@ export async function readMetad(download: Downloader, buffer: ImportBuffer, netw
   for (const [address, list] of Object.entries(rules)) buffer.addRules(network, address, list);
   if (Object.keys(rules).length > 0)
     buffer.note(
-      'the manage port of the original Metad does not show rules with mode -1, so they are not imported; if you have such rules, use metadctl import etcd',
+      'the manage port of the original Metad does not show rules with mode -1 (which forbid a path unless it has rules below it), so they are not imported; if you have such rules, use metadctl import etcd',
     );
 }
 

@@ -139,7 +139,9 @@ export class ImportBuffer {
   #count(bytes: number): void {
     this.#bytes += bytes;
     if (++this.#keys > MAX_KEYS || this.#bytes > MAX_BYTES)
-      throw new CommandError('the source has more than 2,000,000 keys or 1 GiB; nothing was written');
+      throw new CommandError(
+        'the source has more than 2,000,000 keys or 1 GiB, which is the limit for one import; nothing was written',
+      );
   }
 }
 

@@ -163,7 +163,7 @@ async function storeFirstBackup(settings: Schedule, machine: Machine, cluster: K
       return cluster.print(printable(`wrote ${last.location}, with the checksum ${last.checksum}`));
   }
   throw new CommandError(
-    'the cluster did not record the test backup, so no schedule was changed; run metadctl check data',
+    'the cluster did not record the test backup, so no schedule was changed; to check that the nodes have the same data, run metadctl check data',
   );
 }
 

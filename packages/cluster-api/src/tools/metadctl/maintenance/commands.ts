@@ -276,7 +276,9 @@ function checkedBy(parse: (text: string) => unknown): (text: string) => string {
 
 function parseTimerPeriod(text: string): void {
   if (parsePeriod(text) < 3_600_000)
-    throw new InvalidArgumentError('expected at least 1h, because the timer runs once an hour');
+    throw new InvalidArgumentError(
+      'expected at least 1h, because the systemd timer that starts the backups runs only once an hour',
+    );
 }
 
 function addMachines(raw: string, earlier: readonly string[] = []): readonly string[] {

@@ -66,7 +66,7 @@ export async function expectGatewaysAt(
   if (cutOff.length > 0)
     throw conflict(
       `node ${last.id} was not moved, because these gateways cannot reach any other voter: ${namesOf(cutOff)}. ` +
-        `Let their hypervisors reach ${others.map(endpointOf).join(', ')}, and run this command again. To move the node anyway and leave their VMs without metadata, pass --force`,
+        `Allow their hypervisors to connect to ${others.map(endpointOf).join(', ')}, and run this command again. To move the node anyway and leave their VMs without metadata, pass --force`,
     );
 }
 

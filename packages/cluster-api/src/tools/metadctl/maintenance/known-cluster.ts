@@ -241,7 +241,7 @@ export class KnownCluster {
     const giveUp = (obstacle: string) =>
       obstacle === needed
         ? conflict(
-            `a restart of node ${id} would cost the cluster its quorum; start or add another voter. To accept some seconds without writes, pass --force`,
+            `a restart of node ${id} would cost the cluster its quorum; start or add another voter. To restart the node anyway, which interrupts writes for some seconds, pass --force`,
           )
         : conflict(
             `cannot check whether node ${id} can be restarted safely: ${obstacle}. To see more, run metadctl check health; then run this command again`,

@@ -102,7 +102,9 @@ export async function setUpLearner(
   await node.expectAddressOf(text);
   const values = { DATA: node.dataDir };
   if (present === null && (await machine.test('ls -A "$DATA" 2> /dev/null | grep -qvx lost+found', values)))
-    throw conflict(`${address}: ${node.dataDir} has the data of another node; move it away`);
+    throw conflict(
+      `${address}: ${node.dataDir} has the data of another node; move the files out of that directory, and run this command again`,
+    );
   await keys.tentatively(() => keys.certify(wanted));
   const others = cluster.record.learners?.filter((one) => ![address, before?.address].includes(one.address));
   const save = (invitation?: Invitation) =>

@@ -90,7 +90,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   for (const { address } of canFollow ? [] : (planned.learners ?? []))
     if (!addresses.includes(address))
       cluster.warn(
-        `a learner still uses the old voter addresses and serves stale data; after you have updated the gateways, run metadctl cluster add-learner ${address}`,
+        `the learner at ${address} still uses the old voter addresses and serves stale data; first run metad-gateway use on the hypervisors, as shown above. Then, to give the learner the new addresses, run metadctl cluster add-learner ${address}`,
       );
   cluster.print('Update the node addresses in Prometheus and other clients.');
 }

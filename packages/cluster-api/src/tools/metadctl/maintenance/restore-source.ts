@@ -51,7 +51,7 @@ export async function withBackup<T>(
       );
     if (flags.checksum !== undefined && !manifest.checksum.startsWith(flags.checksum))
       throw new CommandError(
-        '--checksum: this backup has a different checksum; nothing was changed',
+        '--checksum: this backup has a different checksum from the one that you specified; nothing was changed',
         EXIT.differs,
       );
     cluster.print(`${describeAge(input.path, file)}. All later writes will be lost.`);

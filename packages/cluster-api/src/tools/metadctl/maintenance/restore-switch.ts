@@ -118,10 +118,11 @@ export async function finishRestore(
     };
     await cluster.attempt(
       setUp(),
-      `the learner at ${address} may serve old data; stop it, or run metadctl cluster add-learner ${address}`,
+      `the learner at ${address} may serve old data; stop it, or add it to the restored cluster with metadctl cluster add-learner ${address}`,
     );
   }
-  const advice = 'scheduled backups do not work; run metadctl cluster schedule-backups';
+  const advice =
+    'scheduled backups do not work on the restored cluster; to set them up again, run metadctl cluster schedule-backups';
   const isScheduled =
     schedule !== null && (await cluster.attempt(installSchedule(schedule, nodes, cluster), advice));
   if (!isScheduled) await backUpBesideKeys('after-restore', cluster);

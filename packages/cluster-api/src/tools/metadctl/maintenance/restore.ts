@@ -202,13 +202,17 @@ async function prepareVoters({ installed }: Machines, { voters, cluster }: Job) 
     voters.includes(address) ? { id, address } : [],
   );
   if (new Set(present.map(({ id }) => id)).size < present.length)
-    throw conflict('two of these addresses lead to the same node');
+    throw conflict(
+      'two of the voter addresses lead to the same node; specify only one address for each node',
+    );
   await cluster.installer.prepare(voters.filter((address) => !installed.has(address)));
   const releases = new Set<string>();
   for (const address of voters)
     releases.add(await (await cluster.machineAt(address)).run('metadctl --version'));
   if (releases.size > 1)
-    throw conflict('the machines have different releases of metad; install the newest package on all');
+    throw conflict(
+      'the machines have different releases of metad; install the newest package on all machines that will be voters',
+    );
   const { nodes } = withNodesAt(voters, withMembers(record, present), keys);
   const members = withMembers(
     record,

@@ -50,7 +50,9 @@ export class Machines implements Survey {
     const further = [...new Set(addresses)].filter((one) => !this.addresses.includes(one)).sort();
     if (further.length === 0) return;
     if (this.addresses.length + further.length > MAX_MACHINES)
-      throw new CommandError(`the cluster lists more than ${MAX_MACHINES} machines; see metadctl status`);
+      throw new CommandError(
+        `the cluster lists more than ${MAX_MACHINES} machines, which is the limit for this command; see metadctl status`,
+      );
     this.addresses.push(...further);
     const found = new Map<string, NodeFacts | undefined>();
     // One at a time, so that the questions of ssh don't mix. And in order, so that one of two commands gets all locks.
@@ -106,7 +108,10 @@ export class Machines implements Survey {
     if (told === undefined) return node ?? [];
     // A node that runs without its settings can't be changed, like one on a machine without SSH.
     if (node === undefined && !this.unreached.has(address))
-      this.unreached.set(address, `${address}: a node runs there without ${SETTINGS_FILE}; stop it`);
+      this.unreached.set(
+        address,
+        `${address}: a node runs there without ${SETTINGS_FILE}, so this command cannot manage it; stop that node`,
+      );
     return { ...BLANK, address, ...node, ...told };
   }
 }

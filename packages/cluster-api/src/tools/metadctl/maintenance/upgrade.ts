@@ -92,7 +92,7 @@ async function tellWhatIsOlder(release: string, cluster: KnownCluster): Promise<
 
 async function agreesToRenew(cluster: KnownCluster): Promise<boolean> {
   cluster.print(
-    'The certificates of the nodes last only a year. metadctl cluster renew makes them last as long as their CA.',
+    'The certificates of the nodes last only a year. metadctl cluster renew replaces them with certificates that are valid until the CA expires.',
   );
   try {
     if (!cluster.flags.yes) await confirm('Renew them now?', cluster.signal);

@@ -39,7 +39,7 @@ export function editProxies(before: readonly string[], flags: ProxyFlags): reado
     const kept = after.find((other) => isAmong(one, [other]) || isAmong(other, [one]));
     if (kept !== undefined)
       throw new CommandError(
-        `${one} overlaps the proxy ${kept}, which would stay trusted; remove that proxy too, and add back the addresses that you still need`,
+        `${one} overlaps the proxy ${kept}, which would stay trusted; remove ${kept} too, and add back the addresses that you still need`,
         EXIT.conflict,
       );
   }

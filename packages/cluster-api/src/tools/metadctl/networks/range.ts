@@ -53,7 +53,7 @@ export function rangeCommand(options: ProgramOptions): Command {
   );
   set.addHelpText(
     'after',
-    '\nUnlike network set, this removes the keys of the /self mapping and the access rules that you omit. To keep them, use metadctl range edit.',
+    '\nUnlike metadctl network set, this command does not keep what you omit: all other /self keys and access rules of the range are removed. To keep them, use metadctl range edit.',
   );
   edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range set.');
   return new Command('range')

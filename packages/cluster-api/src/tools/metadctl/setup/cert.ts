@@ -115,7 +115,7 @@ export function hostAddress(text: string): string {
 function reachable(host: string): string {
   if (!isWildcard({ host, port: 0 })) return host;
   throw new InvalidArgumentError(
-    `"${host}" is a wildcard; pass the addresses at which other nodes reach this one`,
+    `"${host}" is a wildcard address; pass the addresses at which other machines reach the node`,
   );
 }
 

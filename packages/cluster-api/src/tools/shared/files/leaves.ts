@@ -51,7 +51,8 @@ export class Leaves {
     const problem = this.#findProblem(path);
     if (problem !== null) return problem;
     this.#characters += path.length + value.length;
-    if (this.#characters > MAX_CHARACTERS) return 'the paths and values need more than 1 GiB';
+    if (this.#characters > MAX_CHARACTERS)
+      return 'the paths and values need more than 1 GiB in total; split the input';
     this.values.set(path, value);
     addBranchesAbove(path, this.branches);
     return null;

@@ -246,7 +246,7 @@ class TreeBuilder {
       const key = this.#readTree(depth, isFlow, true);
       if (typeof key !== 'string')
         return this.#fail(
-          'a key must be text; fill in a template such as {{ name }} first, or put it in quotes',
+          'a key must be text; fill in a template placeholder such as {{ name }} before you use the file, or put the key in quotes',
         );
       if (key in map) this.#fail(`the key ${JSON.stringify(key.slice(0, 80))} occurs twice; keep one`);
       this.#recordOffset(map, key);

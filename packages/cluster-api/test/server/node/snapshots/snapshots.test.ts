@@ -275,7 +275,8 @@ test('a call is unknown if a snapshot has replaced its entry', async () => {
     expect(next.store.log.compacted.index).toBeGreaterThan(index);
   });
   cluster.heal();
-  const message = 'this node received a snapshot instead of the log entry for this request';
+  const message =
+    'this node received a snapshot instead of the log entry for this request, so it does not know the result';
   expect(await lost).toEqual({ type: 'unknown', message });
   await agree(next, old);
 });

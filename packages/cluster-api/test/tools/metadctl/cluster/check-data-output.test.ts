@@ -82,7 +82,7 @@ test('a member in quarantine fails the check, unless it is an invited learner', 
 test.each<[Comparison['result'], string, object, string | null]>([
   ['disputed', 'abcaa', {}, null],
   ['disputed', 'ab!aa', {}, 'its state database is corrupt'],
-  ['outvoted', 'aabaa', {}, 'a majority of the voters agrees on different data'],
+  ['outvoted', 'aabaa', {}, 'its data differs from the data of a majority of the voters'],
   ['disputed', 'ab-aa', {}, 'it has not reported a hash of its data'],
   ['disputed', 'ab-aa', { damage: 'its rows differ' }, 'it is waiting for a repair: its rows differ'],
   ['disputed', 'ab-aa', { state: 'Shutdown' }, 'it is in quarantine'],

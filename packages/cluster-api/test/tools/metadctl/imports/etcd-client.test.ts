@@ -50,7 +50,9 @@ test('a user who may read only the prefix imports it', async () => {
     paths: ['/a'],
     warnings: [expect.stringContaining('may not read /_metad/'), expect.stringContaining('any other keys')],
   });
-  await expect(read(gateway)).rejects.toThrow('may not read /; grant it read access, or choose a --prefix');
+  await expect(read(gateway)).rejects.toThrow(
+    'may not read /; grant the user read access in etcd, or choose a --prefix',
+  );
   await expect(read(gateway, { prefix: '/shop', groups: new Map([['a', 'a']]) })).rejects.toThrow('/_metad/');
 });
 

@@ -137,7 +137,7 @@ const NOT_YET: Problem = advised(
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',
   message:
-    "this version can't be undone, because it was an erase or it changed credentials, gateways, session settings, or the identity token issuer or its keys; create a new credential or change the settings again instead",
+    "this version can't be undone, because it erased old values or changed credentials, gateways, session settings, or the identity token issuer or its keys; create a new credential or change the settings again instead",
 };
 
 /**

@@ -112,7 +112,8 @@ class Flattener {
   }
 
   #findProblem(path: string, value: string): Problem | null {
-    if (path === ROOT) return badRequest("the root can't have a value; write an object");
+    if (path === ROOT)
+      return badRequest("the root can't have a value; write an object, or write to a path below the root");
     const excess = findPathExcess(path, this.#limits);
     if (excess !== null) return badRequest(describePathExcess(excess, this.#limits));
     const { maxValueBytes } = this.#limits;

@@ -30,7 +30,7 @@ export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
 export const NEXT_GRANTS = z
   .record(z.string(), NAMED_GRANT)
   .describe(
-    'For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this',
+    'For each network, a limit on what the next address of the host in that network may read. It is present if the host has released an address whose mapping and rules differed from those of the host, and contains the mapping and rules of that address',
   );
 
 /** Reads a document like that of `/v1/mapping/ADDRESS`. The paths are relative to `/self`. */

@@ -78,9 +78,12 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
       200: response('The node is up to date', {
         'application/json': z.object({ status: z.literal('current') }),
       }),
-      503: response('The node is stale, stopping or slower than `max_delay_ms`. The body lists the reasons', {
-        'application/json': REASONS.extend({ status: z.literal('notCurrent') }),
-      }),
+      503: response(
+        'The node is stale, is stopping, or needs more than `max_delay_ms` to confirm that it is up to date. The body lists the reasons',
+        {
+          'application/json': REASONS.extend({ status: z.literal('notCurrent') }),
+        },
+      ),
     },
   });
   addRoute(app, route, (c) => {

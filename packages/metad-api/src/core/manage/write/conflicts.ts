@@ -41,7 +41,7 @@ export function describeConflict(
           'takeOver',
         );
       const advice = isUndoing
-        ? 'an undo never takes an address from its new owner, so release it first'
+        ? 'an undo never takes an address from its new owner, so release the address from that owner first'
         : 'release it first';
       return { ...taken, message: `${taken.message}; ${advice}` };
     }
@@ -87,7 +87,7 @@ export function describeConflict(
     case 'notEnrolled':
       return {
         reason: 'conflict',
-        message: `the host ${name} was registered manually, so it cannot be reattached; it already serves any VM that has the host's MAC address`,
+        message: `the host ${name} was registered manually, so it cannot be reattached to a VM; its metadata is already served to any VM that has the host's MAC address`,
       };
     case 'uuidTaken':
       return {

@@ -114,7 +114,7 @@ function describeFailure(condition: Precondition, now: Version): string {
     case 'present':
       return `${name} does not exist`;
     case 'equals':
-      return `${name} differs from the expected value, is a branch, or does not exist`;
+      return `${name} differs from the expected value, has child paths instead of a value, or does not exist`;
     default:
       return unreachable(condition);
   }

@@ -96,7 +96,7 @@ export async function warningsOfBootedGuests(
 const IS_RUNNING =
   'the VM is already running, and may have stopped waiting for its boot files (Debian 12 does not keep waiting); reboot it if it does not fetch the files within a minute';
 const IGNORES_CHANGE =
-  'a guest that has booted does not apply this change; to provision it again, with new SSH host keys, run cloud-init clean --reboot in the guest';
+  'a guest that has booted does not apply this change; to provision the guest again, with new SSH host keys, run cloud-init clean --reboot in the guest';
 const NEVER_ASKS =
   'the VM boots from its cloud-init drive, and never requests boot files from metad; add the snippet described in docs/operations/drives.md';
 const SETS_ITSELF_UP = `the instance id changes, so a guest that has booted is provisioned again at its next boot. It then gets new SSH host keys, and needs the metad cluster to be up; to prevent this, follow ${PROTECTION}`;

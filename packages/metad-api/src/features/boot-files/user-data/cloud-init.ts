@@ -11,10 +11,10 @@ const MAX_TEMPLATE_CHARACTERS = 64 * 1024;
 /** Returns why cloud-init would ignore a text of this MIME type, or fail on it. */
 export function findCloudInitFault(type: string, text: string): string | null {
   if (/^#[^\n\\]*\\n[^\n]*\n?$/.test(text))
-    return 'has "\\n" in place of its line breaks; store it without those escapes';
+    return 'has "\\n" in place of its line breaks; store it with real line breaks';
   if (type === 'text/jinja2') return findTemplateFault(text);
   if (isMeantAsTemplate(text))
-    return 'is not rendered by jinja; it needs "## template: jinja" as its first line, and in MIME the type text/jinja2';
+    return 'is not rendered by jinja; it needs "## template: jinja" as its first line, and the type text/jinja2 if it is a MIME part';
   if (type === 'text/cloud-config') return findConfigFault(text);
   if (type === 'text/cloud-config-archive') return findYamlFault(text, findArchiveFault);
   if (type === 'text/cloud-boothook')
@@ -58,7 +58,7 @@ function findTemplateFault(text: string): string | null {
   if (body.length > MAX_TEMPLATE_CHARACTERS) return null;
   const line = findJinjaFaultLine(body);
   if (line !== null)
-    return `has invalid jinja in line ${line}, so cloud-init ignores it; check brackets and filters, write "_" for "-" in keys, and put other braces in {% raw %}`;
+    return `has invalid jinja in line ${line}, so cloud-init ignores it; check brackets and filters, write "_" instead of "-" in variable names, and put literal braces in {% raw %}`;
   // The template may compute its own first line.
   if (/^\s*\{[{%#]/.test(body)) return null;
   const type = typeByFirstLine(body);
@@ -79,7 +79,7 @@ function findConfigFault(text: string): string | null {
       return 'has the key "network", which cloud-init ignores here; move these settings to network-config';
     const keys = value.get('ssh_authorized_keys');
     if (isList(keys) && keys.some((key) => !textOf(key)))
-      return 'has an entry without a key in ssh_authorized_keys';
+      return 'has an entry without a key in ssh_authorized_keys; write an SSH public key there, or remove the entry';
     for (const key of ['bootcmd', 'runcmd']) {
       const commands = value.get(key);
       if (isList(commands) && commands.some(isYamlMap))

@@ -27,7 +27,7 @@ const JOINABLE =
 const TOO_LARGE = `it has more than ${MAX_JOINED_BYTES} bytes when unpacked, or more than ${MAX_PARTS} parts`;
 const OTHER_FORMAT =
   "only cloud-init's cloud-configs, scripts and boothooks can be joined, not Ignition, Talos or #include files";
-const OWN_RULES = 'its merge_how or merge_type would change the order of the files';
+const OWN_RULES = 'its merge_how or merge_type would change the order in which the joined files are applied';
 
 /** Returns why a file can't be joined with others; null if it can. */
 export function findJoinObstacle(bytes: Buffer): string | null {

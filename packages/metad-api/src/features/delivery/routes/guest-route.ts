@@ -32,11 +32,15 @@ const GUESTS = z
         lockedOut: z
           .boolean()
           .describe('Whether so many guests are refused that `metadctl check health` shows a warning'),
-        failed: z.int().describe('Guests, in any state, that report that they could not apply a change'),
-        steps: z.array(STEP_COUNT).describe('The number of guests that failed at each step, highest first'),
-        hosts: TALLY.describe('The counts of guests that are registered as hosts'),
+        failed: z
+          .int()
+          .describe('The number of guests, in any state, that report that they could not apply a change'),
+        steps: z
+          .array(STEP_COUNT)
+          .describe('The number of guests that failed at each step of applying a change, highest first'),
+        hosts: TALLY.describe('The number of guests in each state, for guests that are registered as hosts'),
         addressesWithoutHost: TALLY.describe(
-          'The counts of guests without a host. A guest without recent requests is included only if it has reported a failure',
+          'The number of guests in each state, for guests that are not registered as hosts. A guest without recent requests is included only if it has reported a failure',
         ),
       } satisfies ShapeOf<Required<NetworkGuests>>),
     ),
@@ -55,12 +59,13 @@ export function guestRoute(app: PortApp, { feed, guestCounter }: DeliveryParts):
     path: '/v1/guests',
     operationId: 'countGuests',
     tags: ['clients'],
-    summary: 'Count the served, refused, silent and failed guests of each network, on all nodes',
+    summary:
+      'Count the served, refused, silent (no recent request) and failed guests of each network, on all nodes',
     ...needs(['read', 'rules', 'metrics']),
     request: { query: queryOf(z.object(FORMAT_QUERY)) },
     responses: {
       200: response(
-        'The counts of each network. Networks with the most refused guests come first',
+        'The numbers of served, refused, silent (no recent request) and failed guests in each network. Networks with the most refused guests come first',
         documentContent(GUESTS),
       ),
     },

@@ -35,7 +35,7 @@ const READER = z
       .string()
       .nullable()
       .describe(
-        'Null for a range, and for a host that will be able to read the path once it gets an address',
+        'The address that can read the path. Null for a range, and for a host that will be able to read the path once it gets an address',
       ),
     range: z.string().nullable(),
     value: z

@@ -46,7 +46,7 @@ const QUERY = z.object({
     )
     .optional(),
   unknown: SWITCH.describe(
-    'Lists only the last request of each address that has no host, mapping, rules or range, or that waits for its registration',
+    'Lists only the last request of each address that has no host, mapping, rules or range, or whose guest is told to retry until its host is registered',
   ),
   limit: LIMIT.optional(),
   ...READ_QUERY,

@@ -50,7 +50,7 @@ const QUERY = z.object({
     .meta({ param: { style: 'form', explode: false } })
     .optional()
     .describe(
-      'The states whose hosts are listed. Default: behind,unknown; with `applied` also failed,delivered',
+      'Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered',
     ),
   applied: SWITCH.describe(
     'Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`',
@@ -76,7 +76,9 @@ const HOST = z
     address: z
       .string()
       .nullable()
-      .describe('Null for a whole range, and for a host that has no address and has sent no request'),
+      .describe(
+        'The address of the guest. Null for a whole range, and for a host that has no address and has sent no request',
+      ),
     range: z.string().nullable(),
     node: z
       .int()
@@ -109,7 +111,7 @@ const HOST = z
     lockedOut: z
       .boolean()
       .optional()
-      .describe('Only with `applied`: whether a failed host has lost its access'),
+      .describe('Only with `applied`: whether a failed host has lost its access to the metadata'),
   } satisfies ShapeOf<RolloutHost<AppliedState>>)
   .meta({ id: 'RolloutHost' });
 const ROLLOUT = z
@@ -135,7 +137,12 @@ const ROLLOUT = z
       behind: z.int(),
       idle: z.int(),
       unknown: z.int(),
-      applied: z.int().optional().describe('This count and `failed` are present only with applied=true'),
+      applied: z
+        .int()
+        .optional()
+        .describe(
+          'The number of hosts that have applied the version. This count and `failed` are present only with applied=true',
+        ),
       failed: z.int().optional(),
     } satisfies ShapeOf<RolloutResponse['counts']>),
     failingBefore: z

@@ -65,7 +65,8 @@ const STATES = createRoute({
   path: '/v1/states',
   operationId: 'countStates',
   tags: ['hosts'],
-  summary: 'Count the served, refused, silent and failed hosts of each network, on all nodes',
+  summary:
+    'Count the served, refused, silent (no recent request) and failed hosts of each network, on all nodes',
   ...needs(['read', 'rules']),
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: {

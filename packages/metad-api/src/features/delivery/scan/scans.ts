@@ -56,7 +56,9 @@ const MAX_AT_ONCE = 4;
 /** A scan fails after this time, because an open read transaction keeps the write-ahead log from being truncated. */
 const MAX_DURATION_MS = 60_000;
 
-const BUSY = unavailable(`this node is already scanning all hosts for ${MAX_AT_ONCE} requests; try again`);
+const BUSY = unavailable(
+  `this node is already scanning all hosts for ${MAX_AT_ONCE} other requests, which is the limit; try again`,
+);
 const TIMED_OUT = unavailable('scanning the hosts took too long; try again later');
 
 /** Runs the scans of a node. They don't use the queue of large responses, so guests never wait behind an operator. */

@@ -101,7 +101,7 @@ export function warningsOfRequiredTokens(networks: Networks): string[] {
 function tokenWarning(network: string): string {
   return (
     `the network ${quote(network)} enrolls new VMs and requires session tokens. A VM that boots with cloud-init's OpenStack or NoCloud source gets 401 instead of its boot files. ` +
-    `Unless all VMs use the EC2 source or metad's snippet on a cloud-init drive, run metadctl network set ${network} --session reported`
+    `Unless all VMs use the EC2 source or metad's snippet on a cloud-init drive, make tokens optional: run metadctl network set ${network} --session reported`
   );
 }
 
@@ -177,7 +177,7 @@ function* checkHosts(
 ): Iterable<string> {
   const [hosts, limit] = [countEnrolled(view, name), enrollLimit ?? DEFAULT_ENROLL_LIMIT];
   if (enroll?.length && hosts + added >= limit)
-    yield `the network ${quote(name)} has reached its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune, or raise the limit with metadctl network set ${name} --enroll-limit N`;
+    yield `the network ${quote(name)} has reached its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune to remove the hosts of deleted VMs, or raise the limit with metadctl network set ${name} --enroll-limit N`;
   if (hosts > 0 && tenant !== (readNetwork(view, name)?.tenant ?? ''))
     yield `the hosts that are already enrolled in ${quote(name)} keep their tenant; change it with metadctl host edit HOST... --tenant NAME`;
 }

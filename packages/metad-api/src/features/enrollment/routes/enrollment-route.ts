@@ -71,5 +71,7 @@ function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<En
     );
   return obstacle === null || view.registry().binding(nic)
     ? ok(command)
-    : conflict(`${nic} has a mapping or rules, so its VM cannot be enrolled; remove them first`);
+    : conflict(
+        `${nic} has a mapping or rules, so its VM cannot be enrolled; remove the mapping and the rules first`,
+      );
 }

@@ -56,7 +56,7 @@ const ROUTE = createRoute({
             .array(z.string())
             .optional()
             .describe(
-              'Gateways that list only the UUIDs of their VMs. A stopped VM there whose UUID has changed is considered gone',
+              'Gateways that list only the UUIDs of their VMs. On these gateways, a stopped VM whose UUID has changed is considered deleted',
             ),
         } satisfies ShapeOf<OrphanList>),
       ),
@@ -176,7 +176,7 @@ function gatewaysOf(
   const keys = all.filter((key) => [...networks].some((one) => key.reads(one)));
   const lonely = [...new Set(homes)].find((one) => !keys.some((key) => key.reads(one)));
   if (lonely === undefined) return ok(new Set(keys.map(({ name }) => name)));
-  const message = `the network ${lonely} has no gateway that could list its VMs; check its name, or use metadctl host remove`;
+  const message = `the network ${lonely} has no gateway that could list its VMs; check the network name, or remove the network's hosts with metadctl host remove`;
   return refuse({ reason: 'conflict', message });
 }
 

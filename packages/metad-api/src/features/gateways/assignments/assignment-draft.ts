@@ -87,7 +87,7 @@ export class AssignmentDraft {
         return `${this.#list(`${start} ${old} is assigned to`, segment.holders)}; ${alias ?? 'withdraw that assignment first, or use force'}`;
       const advice =
         segment.withdrawn === this.revision
-          ? 'withdraw the old network in a separate request and wait for the confirmation, or use force'
+          ? 'withdraw the old network in a separate request and wait until the gateways confirm the withdrawal, or use force'
           : 'wait for the confirmation, or use force if a gateway is down, is not installed, or still has its assignment from before a restore';
       if (segment.leavers && isHandover && !force)
         return `${this.#list(`${start} the withdrawal of ${old} is not confirmed by`, segment.leavers)}; ${alias ?? advice}`;

@@ -68,7 +68,7 @@ export const ASSIGNMENT_CHANGE = z.strictObject({
     .optional()
     .describe('The manage port URLs of the nodes that the gateways try first. Replaces the previous list'),
   force: FLAG.describe(
-    'Assigns the added bridges and VLANs even if other networks use them, and withdraws those assignments from all gateways',
+    'Assigns the added bridges and VLANs even if other networks use them, and withdraws the conflicting assignments from all gateways',
   ),
   accept: FLAG.describe(
     'After a restore: the gateways replace their stored assignments with those of the restored cluster',

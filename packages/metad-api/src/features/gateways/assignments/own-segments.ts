@@ -19,7 +19,7 @@ export function findTakenByFile(
       if (wanted === undefined || wanted.network === own.network) continue;
       return notFree(
         wanted,
-        `the configuration file of the gateway ${name} has the network ${own.network} there; ${explainAlias(own, wanted) ?? 'give that gateway a new file without that network, or use force'}`,
+        `the configuration file of the gateway ${name} has the network ${own.network} there; ${explainAlias(own, wanted) ?? 'give that gateway a new configuration file without that network, or use force'}`,
       );
     }
   return null;

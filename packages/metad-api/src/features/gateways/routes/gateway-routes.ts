@@ -228,7 +228,7 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
     path: GATEWAY_PATH,
     operationId: 'removeGateway',
     tags: ['gateways'],
-    summary: 'Revoke all keys of a gateway, or with keep=newest only its older ones',
+    summary: 'Revoke all keys of a gateway, or with keep=newest all but its newest key',
     ...needs(['admin']),
     request: {
       query: queryOf(

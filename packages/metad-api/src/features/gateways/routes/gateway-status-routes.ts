@@ -62,7 +62,11 @@ const STATUS = {
     .object({
       state: z.enum(ASSIGNMENT_STATES),
       revision: z.int().describe("The latest revision that changed the gateway's assignment"),
-      applied: z.int().describe('The revision that the gateway has confirmed as applied, or 0'),
+      applied: z
+        .int()
+        .describe(
+          'The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none',
+        ),
       prefer: z.array(z.string()),
     } satisfies ShapeOf<AssignmentStatus>)
     .optional(),
@@ -161,7 +165,8 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
     path: ONE_PATH,
     operationId: 'markGateway',
     tags: ['gateways'],
-    summary: 'Mark a gateway as intentionally shut down, or remove the mark. This creates no new version',
+    summary:
+      'Mark a gateway as intentionally shut down, or remove the mark. This does not change the data version',
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,

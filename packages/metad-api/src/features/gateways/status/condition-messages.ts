@@ -37,7 +37,7 @@ const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
   'If the guest is offline, the network configuration that cloud-init wrote still has the old MAC address. Restore the old MAC address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
 const SNIPPET_REFUSED =
-  'A new MAC address causes a first boot in cloud-init. During that boot, the snippet on the cloud-init drive requests the boot files and is refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid';
+  'A new MAC address causes a first boot: cloud-init treats the VM as a new machine. During that boot, the snippet on the cloud-init drive requests the boot files and is refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid';
 const RESTORED =
   "the host still uses the refused VM's UUID as its instance id. Give the refused VM a new UUID and a new MAC address. However, if the refused VM is a restored backup that replaces the host's VM, run metadctl host reattach HOST UUID NIC instead";
 

@@ -168,7 +168,7 @@ export function textOf({ original, body }: GatewayReport): string {
  */
 export function shortened({ digest, body }: GatewayReport): GatewayReport {
   const warnings = [
-    'the reports of all gateways are too large, so a node has dropped the NICs of this gateway from its status; the VMs are still served',
+    'the combined status reports of all gateways are too large, so a node has dropped the NICs of this gateway from its status; the VMs are still served',
   ];
   const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];
   const rest = { ...body, vms: [], unserved: [], stopped: undefined, warnings, unreachable, otherClusters };

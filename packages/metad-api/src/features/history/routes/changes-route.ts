@@ -82,7 +82,10 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     if (scope.type === 'problem') return respond(c, scope.problem);
     // A response at once would make the follower's loop spin.
     if (search !== null && findIgnoredWait(search) !== null)
-      return respond(c, badRequest('wait: expected true or false; pass the seconds as timeout'));
+      return respond(
+        c,
+        badRequest('wait: expected true or false; pass the number of seconds in the parameter "timeout"'),
+      );
     const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, settings) : ok(0);
     if (waitMs.type === 'problem') return respond(c, waitMs.problem);
     // Only a read barrier tells a node that lags from a cluster that does not have the version.

@@ -123,7 +123,7 @@ function warningsOfProfile(
   const keepsMerge = files.merges(registry, path) === registry.merges(path);
   if (keepsMerge && areSameFiles(files.before(registry, path), files.after(registry, path))) return [];
   return [
-    `the boot files of ${name} apply only at a VM's first boot; to update running VMs, change the profile's data, which metad-agent follows`,
+    `the boot files of ${name} apply only at a VM's first boot; to update running VMs, change the profile's data, which metad-agent watches in the guests`,
   ];
 }
 
@@ -138,7 +138,7 @@ function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Proble
   if (read.type === 'problem' || !read.value.hasPyYamlOnlyForms) return null;
   return {
     reason: 'conflict',
-    message: `meta-data of ${JSON.stringify(name)} is not strict YAML, which needs feature level ${LOOSE_YAML_LEVEL}; indent the continuation lines inside brackets and quotes, or upgrade all nodes`,
+    message: `meta-data of ${JSON.stringify(name)} is not strict YAML, and non-strict YAML needs feature level ${LOOSE_YAML_LEVEL}; indent the continuation lines inside brackets and quotes, or upgrade all nodes`,
   };
 }
 

@@ -42,7 +42,11 @@ IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_
 export const ENROLLED = z
   .object({
     network: z.string(),
-    uuid: z.string().describe("Through gateways, only the VM with this UUID gets the host's metadata"),
+    uuid: z
+      .string()
+      .describe(
+        "For requests that come through a gateway, only the VM with this UUID gets the host's metadata",
+      ),
     vm: z
       .string()
       .describe(
@@ -211,7 +215,7 @@ export class HostReader {
     if (!this.#leaves.isOverLimit && this.#characters <= LIMITS.maxBytes) return ok(grant);
     return refuse(
       tooLarge(
-        `at ${address}, the mappings and rules in this response exceed ${LIMITS.maxBytes / 1024 / 1024} MiB; read /v1/mapping and /v1/rule instead`,
+        `the mappings and rules in this response exceed ${LIMITS.maxBytes / 1024 / 1024} MiB once those of ${address} are included; read /v1/mapping and /v1/rule instead`,
       ),
     );
   }

@@ -41,7 +41,7 @@ const PUT = createRoute({
   request: { ...request, body: jsonBody(jsonDescribedBy(HOST_INPUT.meta({ id: 'HostInput' }))) },
   responses: {
     200: response(
-      'The host. The response is only a confirmation if the caller may not read hosts, or if the host was removed after the write',
+      'The host. If the caller may not read hosts, or if the host was removed after the write, the response only confirms the write',
       documentContent(
         HOST.partial().meta({ id: 'WrittenHost' }) satisfies WideSchemaOf<Partial<ManagedHost>>,
       ),

@@ -129,7 +129,7 @@ async function setSessions(
   const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
   if (names.size > MAX_CLIENTS) {
     const excess = tooLarge(
-      `at most ${MAX_CLIENTS} clients can have a session mode of their own; change "default" instead`,
+      `at most ${MAX_CLIENTS} clients can have a session mode of their own; change the default mode (the field "default") instead`,
     );
     return respond(c, excess);
   }

@@ -226,7 +226,7 @@ describe('batch', () => {
     expect(await batch(node, body)).toEqual([
       412,
       1,
-      'if[1]: /a differs from the expected value, is a branch, or does not exist',
+      'if[1]: /a differs from the expected value, has child paths instead of a value, or does not exist',
     ]);
     expect(await shown(node, '/v1/data')).toEqual({ a: '1' });
   });

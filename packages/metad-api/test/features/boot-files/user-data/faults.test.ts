@@ -85,7 +85,7 @@ test.for<[string, string | Buffer, string]>([
   ['boundaries without dashes', TWO.replaceAll('--next', 'next'), 'does not find'],
   ['a misspelt first boundary', TWO.replace('--next', '--nxt'), 'does not find'],
   ['an empty line before headers', TWO.replace('--next\n', '--next\n\n'), 'does not find'],
-  ['a part after the end', `${TWO}--next\n${named('a', SCRIPT)}`, 'after the boundary'],
+  ['a part after the end', `${TWO}--next\n${named('a', SCRIPT)}`, 'after the closing boundary'],
   ['YAML among the headers', mime('Content-Type: text/cloud-config\nruncmd:\n - date'), 'read as headers'],
   ['a tab in a part', mime(named('a', SCRIPT), part('text/cloud-config', 'a:\n\t- 1')), 'part 2 .*line 2'],
   ['a part without a first line', mime('\ndate'), 'part 1 has no first line'],

@@ -40,7 +40,7 @@ export function chooseNodes(
       : { id: node.id, address };
     if (holder === undefined)
       throw conflict(
-        `${address} is a learner that the key directory does not list; run metadctl cluster add-learner ${address}`,
+        `${address} is a learner that the key directory does not list; to set it up again and record it there, run metadctl cluster add-learner ${address}`,
       );
     return { holder, node };
   });
@@ -95,7 +95,9 @@ export function planReplacement(
   const works = (wanted: number) =>
     members.some((one) => one.id === wanted && one.isWorking && one.damage === null);
   if (old.votes === false && !works(id))
-    throw conflict(`node ${id} is a learner; remove it with metadctl member remove ${id}`);
+    throw conflict(
+      `node ${id} is a learner, and this command replaces only voters; remove it with metadctl member remove ${id}`,
+    );
   if (node.id !== id && voters.includes(id) && voters.includes(node.id))
     throw conflict(`${address} already belongs to voter ${node.id}; choose another machine`);
   // If neither node is a member, an even number of voters means that one is missing, as after `member remove` or an
@@ -114,7 +116,7 @@ export function planReplacement(
   const dead = members.filter((one) => one.isVoter && !works(one.id));
   if (node.id !== id && works(id) && dead.length > 0)
     risks.push(
-      `Node ${id} is healthy, but will be removed. The fault is with ${listNodes(dead)}, which this command does not replace.`,
+      `Node ${id} is healthy, but will be removed. This command does not replace the voters that are failing: ${listNodes(dead)}.`,
     );
   if (empties && present?.data && present.data.cluster !== asked.cluster && !present.isBarred)
     risks.push(
@@ -146,7 +148,10 @@ export function planMove(survey: Survey, { addresses, members, answering, isForc
     const known = members.find((one) => one.id === id);
     if (known === undefined)
       throw conflict(`the node at ${address} is not a member; metadctl status lists the members`);
-    if (moved.some((one) => one.id === id)) throw conflict(`two of these addresses lead to node ${id}`);
+    if (moved.some((one) => one.id === id))
+      throw conflict(
+        `${address} and another address that you specified both lead to node ${id}; specify only one address for each node`,
+      );
     // A node that only the operator can't reach may still serve, so it must not be restarted together with others.
     const isUnseen = runs && (boundAddress ?? address) !== address && !answering.some((one) => one.id === id);
     if (isUnseen && !isForced)
@@ -157,7 +162,7 @@ export function planMove(survey: Survey, { addresses, members, answering, isForc
   }
   if (members.some((old) => addresses.includes(old.address) && !moved.some(({ id }) => id === old.id)))
     throw conflict(
-      'one of these addresses is still registered to another member; specify the new address of that member too',
+      'one of the addresses that you specified is still registered to another member; specify the new address of that member too',
     );
   const live = moved.filter(({ id, address }) =>
     answering.some((one) => one.id === id && one.address !== address),
