@@ -1,3 +1,5 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type ChangeAnswer, type ShownMembership, useCluster } from '../../harness/cluster.ts';
 import { type Reply, send, versionOf } from '../../harness/http.ts';
@@ -210,6 +212,29 @@ describe('a removed node reports its removal on all ports, and can be added agai
     await remove(id);
     await expectRemoved(id);
     await addAgain(id);
+  });
+
+  test('a removed node that restarts during an outage, before and after it is added again', async () => {
+    const restartAlone = async () => {
+      await Promise.all(cluster.runningIds.map((id) => cluster.kill9(id)));
+      cluster.launch(3, '--last_state_after', '1s');
+    };
+    const startOthers = () => Promise.all([1, 2].map((id) => cluster.start(id)));
+    await remove(3);
+    await expectRemoved(3);
+    await restartAlone();
+    await expectRemoved(3);
+    const file = join(cluster.node(3).dataDir, 'removed.txt');
+    const saved = readFileSync(file);
+    await startOthers();
+    await addAgain(3);
+    await waitUntil(() => !existsSync(file), 'the deletion of the file');
+    await cluster.stop(3);
+    // An earlier release would not have deleted the file.
+    writeFileSync(file, saved);
+    await restartAlone();
+    await waitUntil(async () => (await cluster.metadata(3, '/color', CLIENT)).status === 200, 'stale data');
+    await startOthers();
   });
 
   test('a node that was removed while it was down', async () => {

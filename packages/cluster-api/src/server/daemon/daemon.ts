@@ -13,6 +13,7 @@ import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { IdentityError } from '../node/membership/identity.ts';
 import { withLearnerId } from '../node/membership/learner-files.ts';
+import { rememberRemoval } from '../node/membership/remember-removal.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import { NodeParts } from './node-parts.ts';
@@ -146,6 +147,7 @@ export class Daemon {
     parts.clocks.start();
     parts.peerDisks.start();
     parts.learnerTicker.start();
+    if (this.#config.start.type !== 'invited') rememberRemoval(node, this.#config.dataDir);
     node.onState(({ caughtUp }, last) => {
       if (caughtUp && !last.caughtUp && this.#config.start.type !== 'invited') void this.#loadClusterApi();
     });

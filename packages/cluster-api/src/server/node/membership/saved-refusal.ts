@@ -7,8 +7,8 @@ import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 const REFUSAL_FILE = 'refused.txt';
 
 /**
- * The reason why the cluster has refused this invited learner (an untrusted read replica that joined by an invitation).
- * The reason is kept in the data directory, so that the learner serves nothing after a restart either. Only a later
+ * The reason why the cluster has refused this node as a member, for example because the node was removed.
+ * The reason is kept in the data directory, so that the node serves nothing after a restart either. Only a later
  * read barrier ends a refusal, because a stale voter still admits a removed member. All methods can throw a StoreError.
  */
 export class SavedRefusal {
@@ -16,15 +16,15 @@ export class SavedRefusal {
   #reason: string | null;
   #isSaved = true;
 
-  constructor(dataDir: string) {
-    const file = join(dataDir, REFUSAL_FILE);
+  constructor(dataDir: string, name: string = REFUSAL_FILE) {
+    const file = join(dataDir, name);
     this.#file = file;
     this.#reason = namingFile(file, () =>
       existsSync(file) ? readFileSync(file, 'utf8').trim() || `${file} gives no reason` : null,
     );
   }
 
-  /** Null: the cluster has not refused this learner, or has admitted it since. */
+  /** Null: the cluster has not refused this node, or has admitted it since. */
   get reason(): string | null {
     return this.#reason;
   }
