@@ -203,7 +203,7 @@ test('replace puts a new node in place of a dead one', async () => {
   expect(await member('replace', 3, 4, address)).toEqual(replaced);
   const repeated = await member('replace', 3, 4, address);
   expect(repeated).toEqual(replaced);
-  expect(repeated.output).toMatch(/^node 4 is a voter and has all data\n/);
+  expect(repeated.output).toMatch(/^node 4 is a voter and has all data\nnode 3 was already removed/);
   expect([await voters(), await members()]).toEqual([[[1, 2, 4]], ['1', '2', '4']]);
 });
 
@@ -239,4 +239,22 @@ test('replace puts a new node in place of the only voter, and can be repeated', 
   expect(await metadctl('member', 'replace', '1', '5', address, ...cluster.endpoints(5))).toEqual(replaced);
   expect(setVoters.mock.calls.map(([ids]) => ids)).toEqual([[5]]);
   expect(await cluster.read(5, 'kept')).toBe('as it is');
+});
+
+test('replace warns if it changes the number of voters, and promote if the voter is down', async () => {
+  const run = (...args: (number | string)[]) =>
+    metadctlOk('member', ...args.map(String), ...cluster.endpoints(5));
+  const [six, seven, eight] = [await startNew(6), await startNew(7), await startNew(8)];
+  const mistyped = await run('replace', 99, 6, six);
+  expect(mistyped).toMatch(/node 99 .* never a member, so node 6 is only added.*\nnode 6 votes\n/);
+  expect(mistyped).not.toContain('has replaced');
+  expect(await run('replace', 6, 7, seven, '--learner')).toContain('one voter fewer, because node 7 will be');
+  expect(await run('replace', 7, 8, eight)).toContain(
+    'node 7 is a learner, but its replacement will be a voter',
+  );
+  await run('add', 6, six);
+  await cluster.stop(6);
+  await waitUntil(async () => /already a voter, but can't/.test(await run('promote', 6)), 'the warning');
+  expect(await run('replace', 6, 8, eight)).toContain('one voter fewer, because node 8 is already a voter');
+  expect((await cluster.metrics(5)).Ok.membership_config.membership.configs).toEqual([[5, 8]]);
 });

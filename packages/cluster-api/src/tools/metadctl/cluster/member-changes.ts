@@ -64,7 +64,9 @@ export class MemberChanges {
       id,
       `node ${id} is an invited learner (a read-only node that has joined with an invitation), which can't vote; to add a voter, start a node with --standby, and run metadctl member add`,
     );
-    const { isVoter } = expectMember(view, id);
+    const { isVoter, isConnected } = expectMember(view, id);
+    if (isVoter && !isConnected)
+      this.#session.warn(`node ${id} is already a voter, but can't be reached; run metadctl check health`);
     if (!isVoter) {
       await this.#waitUntilCaughtUp(id);
       await this.#setVoters((voters) => [...voters, id]);
@@ -117,18 +119,41 @@ export class MemberChanges {
       `node ${id} is an invited learner (a read-only node that has joined with an invitation), which can't replace a node; start the replacement node with --standby`,
     );
     const member = findMember(view, old);
+    const successor = findMember(view, id);
+    if (member !== undefined && (old !== id || !member.isConnected))
+      this.#warnOfVoterCount(member, { id, address, votes }, old !== id && successor?.isVoter === true);
     // Two members can't share an id or an address, so the old one must leave first.
     const hasSameIdOrAddress =
       old === id || (member?.status === null && member.address === readNodeAddress(address));
     if (hasSameIdOrAddress && member?.isConnected === false) await this.#removeMember(old);
     if (old === id) return this.add({ id, address, votes });
+    // If the new node already has its role, this command is probably being repeated.
+    if (member === undefined && successor?.isVoter !== votes) {
+      this.#session.warn(
+        `node ${old} was already removed or was never a member, so node ${id} is only added; metadctl status lists the members`,
+      );
+      return this.add({ id, address, votes });
+    }
     await this.add({ id, address, votes: false });
     if (votes) await this.#setVoters((voters) => [...new Set([...without(voters, old), id])]);
     // `#setVoters` has already removed an old voter from the cluster. Removing it again could fail: it may be the node
     // to which metadctl sends its requests, and a removed node refuses changes.
     if (!votes || !member?.isVoter) await this.#removeMember(old);
+    if (member === undefined) this.#say(`node ${old} was already removed or was never a member`);
     this.#say(`node ${id} has replaced node ${old}`);
     await this.#printTolerance(old);
+  }
+
+  /** Warns if a replacement changes the number of voters. */
+  #warnOfVoterCount(old: Member, { id, votes }: NewMember, isAlreadyVoter: boolean): void {
+    if (old.isVoter && (!votes || isAlreadyVoter))
+      this.#session.warn(
+        `the cluster will have one voter fewer, because node ${id} ${isAlreadyVoter ? 'is already a voter' : 'will be a learner'}; to add a voter afterwards, use metadctl member add or member promote`,
+      );
+    else if (!old.isVoter && votes && !isAlreadyVoter)
+      this.#session.warn(
+        `node ${old.id} is a learner, but its replacement will be a voter; to make it a learner afterwards, run metadctl member demote ${id}`,
+      );
   }
 
   /** Removes a voter or a learner. Returns the member, or undefined if the node was none. */
@@ -218,7 +243,7 @@ export class MemberChanges {
       const isBlocked = isStuck(member) || status?.sync_fault || status?.disk_short;
       const now = performance.now();
       stalledSince = isConnected && !isBlocked ? undefined : (stalledSince ?? now);
-      // A slow response may be outdated on arrival. It proves only that the stall lasted until the request was sent.
+      // A slow response may be outdated on arrival. Count the stall only up to the previous response, as a lower bound.
       const stalledMs = previousViewAt - (stalledSince ?? now);
       previousViewAt = now;
       if (!isConnected && !hasWarned && stalledMs > CONNECT_MS) {
@@ -229,7 +254,9 @@ export class MemberChanges {
       if (stalledMs < PATIENCE_MS)
         return `node ${id} ${isConnected ? 'is receiving the data' : 'is not connected'}${lag === null ? '' : `; ${lag} log entries are missing`}`;
       const found = isConnected ? checkMembers(NOT_CAUGHT_UP, view, [member]) : null;
-      const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
+      const reason = found
+        ? `${found.fault}; ${found.remedy}`
+        : `node ${id} can't be reached; start it, or resume it if it is paused`;
       throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
     });
     const hiddenStatusFault = isLeaderStatusHidden(last) ? checkMembers(STATUS_HIDDEN, last) : null;
