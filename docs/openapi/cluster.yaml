@@ -168,7 +168,7 @@ components:
           type: object
           additionalProperties:
             type: boolean
-          description: Whether the node is connected to each other member
+          description: For each of the other members, whether this node is connected to it
         fault_tolerance:
           type: integer
           minimum: 0
@@ -273,7 +273,7 @@ components:
               - integer
               - "null"
             minimum: 0
-          description: The node's round trip to each other voter that responds
+          description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
           type: object
           properties:
@@ -468,7 +468,7 @@ components:
             - time
             - age_ms
             - overdue
-          description: "The last backup in a folder or a bucket. Null: none is recorded"
+          description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
         backup_places:
           type:
             - array
@@ -544,7 +544,7 @@ components:
             index:
               type: integer
               minimum: 0
-              description: The Raft log index at which the rows were compared
+              description: The Raft log index at which the data of the nodes was compared
             time:
               type: string
               format: date-time
@@ -554,7 +554,7 @@ components:
                 - integer
                 - "null"
               minimum: 1
-              description: The voter whose rows an operator has declared to be the correct copy
+              description: The voter whose data an operator has declared to be the correct copy
             result:
               type: string
               enum:
@@ -582,13 +582,13 @@ components:
                     type:
                       - string
                       - "null"
-                    description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
+                    description: The hash of the rows in the node's state database. Null if the node did not report, or if SQLite reports that its database is corrupt
                   unconfirmed_copy_of:
                     type:
                       - integer
                       - "null"
                     minimum: 1
-                    description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
+                    description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
                 required:
                   - verdict
                   - hash
@@ -643,7 +643,7 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: The sender of the snapshot that this node installed. Null once a consistency check has verified the data
+          description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
         running_state:
           type: object
           properties:
@@ -696,7 +696,7 @@ components:
           required:
             - leader_id
             - index
-          description: The last entry of the newest snapshot that this node has taken
+          description: The last log entry included in the newest snapshot that this node has taken
         purged:
           type:
             - object
@@ -2697,7 +2697,7 @@ paths:
                       index:
                         type: integer
                         minimum: 0
-                        description: The Raft log index at which the rows were compared
+                        description: The Raft log index at which the data of the nodes was compared
                       time:
                         type: string
                         format: date-time
@@ -2707,7 +2707,7 @@ paths:
                           - integer
                           - "null"
                         minimum: 1
-                        description: The voter whose rows an operator has declared to be the correct copy
+                        description: The voter whose data an operator has declared to be the correct copy
                       result:
                         type: string
                         enum:
@@ -2735,13 +2735,13 @@ paths:
                               type:
                                 - string
                                 - "null"
-                              description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
+                              description: The hash of the rows in the node's state database. Null if the node did not report, or if SQLite reports that its database is corrupt
                             unconfirmed_copy_of:
                               type:
                                 - integer
                                 - "null"
                               minimum: 1
-                              description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
+                              description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
                           required:
                             - verdict
                             - hash

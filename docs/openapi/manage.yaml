@@ -332,7 +332,7 @@ components:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
+          description: For each network, a limit on what the next address of the host in that network may read. It is present if the host has released an address whose mapping and rules differed from those of the host, and contains the mapping and rules of that address
         profiles:
           type: array
           items:
@@ -387,7 +387,7 @@ components:
           type: string
         uuid:
           type: string
-          description: Through gateways, only the VM with this UUID gets the host's metadata
+          description: For requests that come through a gateway, only the VM with this UUID gets the host's metadata
         vm:
           type: string
           description: The VM's name when it was enrolled. The VM's owner chose the name, and it need not be unique
@@ -591,7 +591,7 @@ components:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
+          description: For each network, a limit on what the next address of the host in that network may read. It is present if the host has released an address whose mapping and rules differed from those of the host, and contains the mapping and rules of that address
         profiles:
           type: array
           items:
@@ -666,7 +666,7 @@ components:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
+          description: For each network, a limit on what the next address of the host in that network may read. It is present if the host has released an address whose mapping and rules differed from those of the host, and contains the mapping and rules of that address
         data:
           description: Replaces the host's data at /nodes/NAME
         cloudInit:
@@ -771,7 +771,7 @@ components:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
+          description: For each network, a limit on what the next address of the host in that network may read. It is present if the host has released an address whose mapping and rules differed from those of the host, and contains the mapping and rules of that address
         data:
           description: Replaces the host's data at /nodes/NAME
         cloudInit:
@@ -1156,7 +1156,7 @@ components:
                 type: object
                 additionalProperties:
                   $ref: "#/components/schemas/Grant"
-                description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
+                description: For each network, a limit on what the next address of the host in that network may read. It is present if the host has released an address whose mapping and rules differed from those of the host, and contains the mapping and rules of that address
               profiles:
                 type: array
                 items:
@@ -1483,7 +1483,7 @@ components:
           items:
             type: string
       additionalProperties: false
-      description: Has either put, post or patch with a value, or delete
+      description: "One write of a batch: put, post or patch with a value, or delete without a value"
     WritePreview:
       type: object
       properties:
@@ -1796,7 +1796,7 @@ components:
           type:
             - string
             - "null"
-          description: Null for a range, and for a host that will be able to read the path once it gets an address
+          description: The address that can read the path. Null for a range, and for a host that will be able to read the path once it gets an address
         range:
           type:
             - string
@@ -1810,7 +1810,7 @@ components:
           type: array
           items:
             type: string
-          description: "Where the requested data appears for this reader (a host, address or range): up to 16 keys under /self"
+          description: "Where the requested data appears for this reader (a host, address or range): up to 16 keys of its /self mapping"
         rule:
           type:
             - string
@@ -2042,7 +2042,7 @@ components:
                 description: Whether so many guests are refused that `metadctl check health` shows a warning
               failed:
                 type: integer
-                description: Guests, in any state, that report that they could not apply a change
+                description: The number of guests, in any state, that report that they could not apply a change
               steps:
                 type: array
                 items:
@@ -2060,7 +2060,7 @@ components:
                   required:
                     - step
                     - count
-                description: The number of guests that failed at each step, highest first
+                description: The number of guests that failed at each step of applying a change, highest first
               hosts:
                 type: object
                 properties:
@@ -2077,7 +2077,7 @@ components:
                   - refused
                   - silent
                   - failed
-                description: The counts of guests that are registered as hosts
+                description: The number of guests in each state, for guests that are registered as hosts
               addressesWithoutHost:
                 type: object
                 properties:
@@ -2094,7 +2094,7 @@ components:
                   - refused
                   - silent
                   - failed
-                description: The counts of guests without a host. A guest without recent requests is included only if it has reported a failure
+                description: The number of guests in each state, for guests that are not registered as hosts. A guest without recent requests is included only if it has reported a failure
             required:
               - network
               - served
@@ -2162,7 +2162,7 @@ components:
               type: integer
             applied:
               type: integer
-              description: This count and `failed` are present only with applied=true
+              description: The number of hosts that have applied the version. This count and `failed` are present only with applied=true
             failed:
               type: integer
           required:
@@ -2225,7 +2225,7 @@ components:
           type:
             - string
             - "null"
-          description: Null for a whole range, and for a host that has no address and has sent no request
+          description: The address of the guest. Null for a whole range, and for a host that has no address and has sent no request
         range:
           type:
             - string
@@ -2292,7 +2292,7 @@ components:
           description: "Only with `applied`: the earlier version since which a failed host has been failing"
         lockedOut:
           type: boolean
-          description: "Only with `applied`: whether a failed host has lost its access"
+          description: "Only with `applied`: whether a failed host has lost its access to the metadata"
       required:
         - state
         - host
@@ -2908,7 +2908,7 @@ components:
           type: object
           additionalProperties:
             type: boolean
-          description: Whether the node is connected to each other member
+          description: For each of the other members, whether this node is connected to it
         fault_tolerance:
           type: integer
           minimum: 0
@@ -3013,7 +3013,7 @@ components:
               - integer
               - "null"
             minimum: 0
-          description: The node's round trip to each other voter that responds
+          description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
           type: object
           properties:
@@ -3208,7 +3208,7 @@ components:
             - time
             - age_ms
             - overdue
-          description: "The last backup in a folder or a bucket. Null: none is recorded"
+          description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
         backup_places:
           type:
             - array
@@ -3284,7 +3284,7 @@ components:
             index:
               type: integer
               minimum: 0
-              description: The Raft log index at which the rows were compared
+              description: The Raft log index at which the data of the nodes was compared
             time:
               type: string
               format: date-time
@@ -3294,7 +3294,7 @@ components:
                 - integer
                 - "null"
               minimum: 1
-              description: The voter whose rows an operator has declared to be the correct copy
+              description: The voter whose data an operator has declared to be the correct copy
             result:
               type: string
               enum:
@@ -3322,13 +3322,13 @@ components:
                     type:
                       - string
                       - "null"
-                    description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
+                    description: The hash of the rows in the node's state database. Null if the node did not report, or if SQLite reports that its database is corrupt
                   unconfirmed_copy_of:
                     type:
                       - integer
                       - "null"
                     minimum: 1
-                    description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
+                    description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
                 required:
                   - verdict
                   - hash
@@ -3383,7 +3383,7 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: The sender of the snapshot that this node installed. Null once a consistency check has verified the data
+          description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
         running_state:
           type: object
           properties:
@@ -3436,7 +3436,7 @@ components:
           required:
             - leader_id
             - index
-          description: The last entry of the newest snapshot that this node has taken
+          description: The last log entry included in the newest snapshot that this node has taken
         purged:
           type:
             - object
@@ -3702,7 +3702,7 @@ components:
           type: object
           additionalProperties:
             type: boolean
-          description: Whether the node is connected to each other member
+          description: For each of the other members, whether this node is connected to it
         fault_tolerance:
           type:
             - integer
@@ -3827,7 +3827,7 @@ components:
               - integer
               - "null"
             minimum: 0
-          description: The node's round trip to each other voter that responds
+          description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
           type:
             - object
@@ -4044,7 +4044,7 @@ components:
             - time
             - age_ms
             - overdue
-          description: "The last backup in a folder or a bucket. Null: none is recorded"
+          description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
         backup_places:
           type:
             - array
@@ -4120,7 +4120,7 @@ components:
             index:
               type: integer
               minimum: 0
-              description: The Raft log index at which the rows were compared
+              description: The Raft log index at which the data of the nodes was compared
             time:
               type: string
               format: date-time
@@ -4130,7 +4130,7 @@ components:
                 - integer
                 - "null"
               minimum: 1
-              description: The voter whose rows an operator has declared to be the correct copy
+              description: The voter whose data an operator has declared to be the correct copy
             result:
               type: string
               enum:
@@ -4158,13 +4158,13 @@ components:
                     type:
                       - string
                       - "null"
-                    description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
+                    description: The hash of the rows in the node's state database. Null if the node did not report, or if SQLite reports that its database is corrupt
                   unconfirmed_copy_of:
                     type:
                       - integer
                       - "null"
                     minimum: 1
-                    description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
+                    description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
                 required:
                   - verdict
                   - hash
@@ -4223,7 +4223,7 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: The sender of the snapshot that this node installed. Null once a consistency check has verified the data
+          description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
         running_state:
           type:
             - object
@@ -4280,7 +4280,7 @@ components:
           required:
             - leader_id
             - index
-          description: The last entry of the newest snapshot that this node has taken
+          description: The last log entry included in the newest snapshot that this node has taken
         purged:
           type:
             - object
@@ -9755,7 +9755,7 @@ paths:
               $ref: "#/components/schemas/HostInput"
       responses:
         "200":
-          description: The host. The response is only a confirmation if the caller may not read hosts, or if the host was removed after the write
+          description: The host. If the caller may not read hosts, or if the host was removed after the write, the response only confirms the write
           headers:
             X-Metad-RequestID:
               description: The ID of the request in the audit, error and debug logs
@@ -9886,7 +9886,7 @@ paths:
               $ref: "#/components/schemas/HostPatch"
       responses:
         "200":
-          description: The host. The response is only a confirmation if the caller may not read hosts, or if the host was removed after the write
+          description: The host. If the caller may not read hosts, or if the host was removed after the write, the response only confirms the write
           headers:
             X-Metad-RequestID:
               description: The ID of the request in the audit, error and debug logs
@@ -10681,7 +10681,7 @@ paths:
                     type: array
                     items:
                       type: string
-                    description: Gateways that list only the UUIDs of their VMs. A stopped VM there whose UUID has changed is considered gone
+                    description: Gateways that list only the UUIDs of their VMs. On these gateways, a stopped VM whose UUID has changed is considered deleted
                 required:
                   - hosts
                   - enrolled
@@ -10724,7 +10724,7 @@ paths:
                     type: array
                     items:
                       type: string
-                    description: Gateways that list only the UUIDs of their VMs. A stopped VM there whose UUID has changed is considered gone
+                    description: Gateways that list only the UUIDs of their VMs. On these gateways, a stopped VM whose UUID has changed is considered deleted
                 required:
                   - hosts
                   - enrolled
@@ -11063,7 +11063,7 @@ paths:
       operationId: countStates
       tags:
         - hosts
-      summary: Count the served, refused, silent and failed hosts of each network, on all nodes
+      summary: Count the served, refused, silent (no recent request) and failed hosts of each network, on all nodes
       security:
         - {}
         - token:
@@ -12602,9 +12602,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Lists only the last request of each address that has no host, mapping, rules or range, or that waits for its registration
+            description: Lists only the last request of each address that has no host, mapping, rules or range, or whose guest is told to retry until its host is registered
           required: false
-          description: Lists only the last request of each address that has no host, mapping, rules or range, or that waits for its registration
+          description: Lists only the last request of each address that has no host, mapping, rules or range, or whose guest is told to retry until its host is registered
           name: unknown
           in: query
         - schema:
@@ -12699,7 +12699,7 @@ paths:
       operationId: countGuests
       tags:
         - clients
-      summary: Count the served, refused, silent and failed guests of each network, on all nodes
+      summary: Count the served, refused, silent (no recent request) and failed guests of each network, on all nodes
       security:
         - {}
         - token:
@@ -12724,7 +12724,7 @@ paths:
           in: query
       responses:
         "200":
-          description: The counts of each network. Networks with the most refused guests come first
+          description: The numbers of served, refused, silent (no recent request) and failed guests in each network. Networks with the most refused guests come first
           headers:
             X-Metad-RequestID:
               description: The ID of the request in the audit, error and debug logs
@@ -12812,9 +12812,9 @@ paths:
                 - unknown
                 - applied
                 - failed
-            description: "The states whose hosts are listed. Default: behind,unknown; with `applied` also failed,delivered"
+            description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
           required: false
-          description: "The states whose hosts are listed. Default: behind,unknown; with `applied` also failed,delivered"
+          description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
           style: form
           explode: false
           name: state
@@ -15859,7 +15859,7 @@ paths:
                   description: The manage port URLs of the nodes that the gateways try first. Replaces the previous list
                 force:
                   type: boolean
-                  description: Assigns the added bridges and VLANs even if other networks use them, and withdraws those assignments from all gateways
+                  description: Assigns the added bridges and VLANs even if other networks use them, and withdraws the conflicting assignments from all gateways
                 accept:
                   type: boolean
                   description: "After a restore: the gateways replace their stored assignments with those of the restored cluster"
@@ -16147,7 +16147,7 @@ paths:
       operationId: removeGateway
       tags:
         - gateways
-      summary: Revoke all keys of a gateway, or with keep=newest only its older ones
+      summary: Revoke all keys of a gateway, or with keep=newest all but its newest key
       security:
         - {}
         - token:
@@ -16407,7 +16407,7 @@ paths:
                               description: The latest revision that changed the gateway's assignment
                             applied:
                               type: integer
-                              description: The revision that the gateway has confirmed as applied, or 0
+                              description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
                             prefer:
                               type: array
                               items:
@@ -16606,7 +16606,7 @@ paths:
                               description: The latest revision that changed the gateway's assignment
                             applied:
                               type: integer
-                              description: The revision that the gateway has confirmed as applied, or 0
+                              description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
                             prefer:
                               type: array
                               items:
@@ -16874,7 +16874,7 @@ paths:
                         description: The latest revision that changed the gateway's assignment
                       applied:
                         type: integer
-                        description: The revision that the gateway has confirmed as applied, or 0
+                        description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
                       prefer:
                         type: array
                         items:
@@ -17072,7 +17072,7 @@ paths:
                         description: The latest revision that changed the gateway's assignment
                       applied:
                         type: integer
-                        description: The revision that the gateway has confirmed as applied, or 0
+                        description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
                       prefer:
                         type: array
                         items:
@@ -17197,7 +17197,7 @@ paths:
       operationId: markGateway
       tags:
         - gateways
-      summary: Mark a gateway as intentionally shut down, or remove the mark. This creates no new version
+      summary: Mark a gateway as intentionally shut down, or remove the mark. This does not change the data version
       security:
         - {}
         - token:
@@ -19858,7 +19858,7 @@ paths:
                       index:
                         type: integer
                         minimum: 0
-                        description: The Raft log index at which the rows were compared
+                        description: The Raft log index at which the data of the nodes was compared
                       time:
                         type: string
                         format: date-time
@@ -19868,7 +19868,7 @@ paths:
                           - integer
                           - "null"
                         minimum: 1
-                        description: The voter whose rows an operator has declared to be the correct copy
+                        description: The voter whose data an operator has declared to be the correct copy
                       result:
                         type: string
                         enum:
@@ -19896,13 +19896,13 @@ paths:
                               type:
                                 - string
                                 - "null"
-                              description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
+                              description: The hash of the rows in the node's state database. Null if the node did not report, or if SQLite reports that its database is corrupt
                             unconfirmed_copy_of:
                               type:
                                 - integer
                                 - "null"
                               minimum: 1
-                              description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
+                              description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
                           required:
                             - verdict
                             - hash
@@ -20041,7 +20041,7 @@ paths:
                           - time
                           - age_ms
                           - overdue
-                        description: "The last backup in a folder or a bucket. Null: none is recorded"
+                        description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
                       backup_places:
                         type:
                           - array
@@ -20114,7 +20114,7 @@ paths:
                           - string
                           - "null"
                         format: date-time
-                        description: "The cluster's time. Null: this node does not know it yet"
+                        description: "The time that the nodes share, which follows the median of the voters' clocks. Null: this node does not know it yet"
                       disputed:
                         type: boolean
                         enum:
@@ -21152,7 +21152,7 @@ paths:
                 required:
                   - status
         "503":
-          description: The node is stale, stopping or slower than `max_delay_ms`. The body lists the reasons
+          description: The node is stale, is stopping, or needs more than `max_delay_ms` to confirm that it is up to date. The body lists the reasons
           headers:
             X-Metad-RequestID:
               description: The ID of the request in the audit, error and debug logs

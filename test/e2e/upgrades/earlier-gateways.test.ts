@@ -121,7 +121,7 @@ async function enrollLate(
   expect(await bootBehind(newer)).toEqual({ status: 200, body: '#!base' });
   await mixed.converged();
   expect(await bootBehind(older)).toMatchObject({ status: 404 });
-  expect(await ctl('requests --unknown')).toContain('is bound to the UUID of the VM that enrolled it');
+  expect(await ctl('requests --unknown')).toContain('is bound to the UUID of one VM');
   return (await manage.hosts.page({ prefix: 'vm-' })).items[0]?.name ?? '';
 }
 

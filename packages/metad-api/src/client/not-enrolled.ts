@@ -38,7 +38,7 @@ const WORDS = {
     `if the refused VM is new, change its MAC address. If it is the host's own VM, ${seeHost(host)}`,
   ],
   uuidLost: ({ host }) => [
-    `the host ${host} is bound to the UUID of the VM that enrolled it, but the gateway reports no UUID for this VM`,
+    `the host ${host} is bound to the UUID of one VM, but the gateway reports no UUID for this VM`,
     "restore the VM's UUID, or upgrade the gateway if it runs 0.6.0",
   ],
   nicHasGrant: ({ nic }) => [

@@ -32,7 +32,7 @@ const anyOf =
     checks.some(({ has }) => has(learner, view));
 
 const WAIT_OR_CHECK =
-  'wait for these learners (read replicas) to catch up if they have just started. Otherwise check their disks and their network connection to the voters';
+  'wait for these learners to catch up if they have just started. Otherwise check their disks and their network connection to the voters';
 
 const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',

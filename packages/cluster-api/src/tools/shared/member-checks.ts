@@ -168,7 +168,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     describe: (affected, { asked }) => ({
       fault: `node ${asked.id} gets no response from ${affected.nodes}`,
       remedy:
-        `check that the machine of ${affected.nodes} is running, and that the network passes packets both ways. ` +
+        `check that each affected machine is running, and that the network passes packets both ways. ` +
         `Resume or restart a process that is paused or hangs. ${ifLostRemedy(affected)}`,
     }),
   },

@@ -182,7 +182,7 @@ export class Callers extends AddressCallers {
     if (request.network !== undefined)
       return unidentified(
         UNSIGNED,
-        'the request arrived on a listener for a single network, which does not accept X-Instance-ID',
+        'the request arrived on a listener for a single network, and such a listener does not accept X-Instance-ID',
       );
     if (this.#secrets.length === 0)
       return unidentified(

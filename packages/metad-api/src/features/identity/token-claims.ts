@@ -41,7 +41,7 @@ const EARLY_SECONDS = 60;
 export const NO_IDENTITY: Problem = {
   reason: 'forbidden',
   message:
-    'this client is not allowed to get identity tokens for that audience; an admin can allow the audience with metadctl host edit --audience',
+    'this client is not allowed to get identity tokens for that audience; an admin can replace the list of allowed audiences with metadctl host edit --audience',
 };
 
 /**

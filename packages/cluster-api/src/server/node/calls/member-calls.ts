@@ -145,7 +145,7 @@ export class MemberCalls {
       const advice =
         this.#recordOf(id) === undefined
           ? `start it with --id ${id} --standby, and specify the port of its --listen_cluster`
-          : 'start it';
+          : 'start it, or correct the address if it is already running';
       const message = `node ${id} does not respond at ${addr} (${outcome.reason}): ${advice}`;
       return { refusal: { type: 'unreachable', message } };
     }

@@ -9,8 +9,7 @@ interface Sender {
 
 const FORGOTTEN: CallOutcome = {
   type: 'unknown',
-  message:
-    'the leader no longer remembers the outcome of this write, so the write may or may not have been applied',
+  message: 'the leader no longer remembers whether this write was applied',
 };
 
 /**

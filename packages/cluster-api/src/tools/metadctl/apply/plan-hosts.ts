@@ -345,7 +345,7 @@ export class HostPlanner {
     const actual =
       this.#actual.hosts.get(name)?.addresses.filter((one) => !this.#desired.sharedAddresses.has(one)) ?? [];
     if (actual.length === 0 || actual.some((one) => addresses.includes(one))) return;
-    const text = `${name} exists with the address ${actual[0]}, and this row replaces all its addresses; if the row describes a different machine, change the name in the row. Otherwise that machine will be able to read the existing host's data`;
+    const text = `${name} exists with the address ${actual[0]}, and this row replaces all its addresses; if the row describes a different machine, change the name in the row, or else that machine will be able to read the existing host's data`;
     this.warnings.push(this.#desired.locations.locate(`hosts/${name}`, text));
   }
 

@@ -159,7 +159,7 @@ export class KeyDirectory {
       if (!this.has('ca.key'))
         throw new CommandError(
           `${holder.address} needs a new certificate, but ${this.shown('ca.key')} is missing. Restore that file. ` +
-            'If the file is lost, you can use only machines that already have a valid node certificate until you replace the CA, as described in "CA rotation" (docs/operations/certificates.md)',
+            'If the file is lost, replace the CA as described in "CA rotation" (docs/operations/certificates.md). Until then, you can use only machines that already have a valid node certificate',
         );
       const own =
         renewal?.inUse && this.accepts(renewal.inUse)

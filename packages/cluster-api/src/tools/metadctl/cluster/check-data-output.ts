@@ -106,7 +106,7 @@ export function conclude(checked: Checked): Conclusion {
   const quarantined = nodes.filter((node) => isTrusted(node) && node.role === 'quarantined');
   if (quarantined.length > 0)
     return {
-      text: `${text}. In quarantine: ${listNodes(quarantined)}; metadctl check health says what to do. A node in quarantine is excluded from the cluster until it is rebuilt`,
+      text: `${text}. In quarantine: ${listNodes(quarantined)}; metadctl check health says what to do. A node in quarantine takes no part in the cluster until you rebuild or repair it`,
       exitCode: EXIT.failed,
     };
   const differs = ({ verdict, damage }: Compared) =>

@@ -106,7 +106,7 @@ export function refuseDuringRestore(record: ClusterRecord | null): void {
   if (record?.restore?.unfinished === undefined) return;
   const source = shellWord(printable(record.restore.source || 'BACKUP'));
   throw conflict(
-    `a restore is not finished; run metadctl cluster restore ${source}. If a machine of the new cluster has failed, append the addresses of the voters that you now want to that command. To keep the old cluster instead, run metadctl cluster restore --abandon`,
+    `a restore is not finished; run metadctl cluster restore ${source}. If a machine of the new cluster has failed, run that command with the addresses of the voters that you want to use now. To keep the old cluster instead, run metadctl cluster restore --abandon`,
   );
 }
 

@@ -64,7 +64,7 @@ function* split(body: string, boundary: string | undefined, depth: number): Gene
     start = line.index + line[0].length;
     if (line[1] === undefined) continue;
     if (isLost(body.slice(start)))
-      yield 'has a part after the closing boundary (which ends in "--"), so cloud-init ignores it';
+      yield 'has a part after the closing boundary (which ends in "--"), so cloud-init ignores that part';
     return;
   }
   if (start === undefined) yield 'has no line with "--" and its boundary, so cloud-init finds no part';

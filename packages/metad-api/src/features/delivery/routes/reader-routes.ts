@@ -45,7 +45,7 @@ const READER = z
     keys: z
       .array(z.string())
       .describe(
-        'Where the requested data appears for this reader (a host, address or range): up to 16 keys under /self',
+        'Where the requested data appears for this reader (a host, address or range): up to 16 keys of its /self mapping',
       ),
     rule: z
       .string()

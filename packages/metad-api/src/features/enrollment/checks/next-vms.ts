@@ -196,7 +196,7 @@ function* checkProfiles(
     if (one.tenant !== '' && one.tenant !== tenant)
       yield `any new VM in the network ${quote(name)} can read the profile ${quote(one.name)} of the tenant ${quote(one.tenant)}`;
   if (enroll.length === MAX_HOST_PROFILES && profiles.length > enroll.length)
-    yield `${vmWith()} is refused if its tags select a profile, because the network already gives every new VM ${MAX_HOST_PROFILES} profiles, which is the maximum for a host; remove a profile from the network's enroll list`;
+    yield `${vmWith()} is refused if its tags select an additional profile, because the network already gives every new VM ${MAX_HOST_PROFILES} profiles, which is the maximum for a host; remove a profile from the network's enroll list`;
   const having = (file: string) => profiles.filter(({ files }) => files.has(file));
   const lastFixed = (some: readonly Profile[]) => some.findLast((one) => enroll.includes(one.name));
   for (const file of BOOT_FILES)

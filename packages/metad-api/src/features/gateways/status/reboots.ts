@@ -109,7 +109,7 @@ function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: bo
     return unknown('the user-data is not for cloud-init');
   const steps = found.map(([, step]) => step).join(', and ');
   const remedy = needsId
-    ? `the fix changes the instance id, which would make cloud-init treat the VM as a new machine, so first prepare the guest as described in ${PROTECTION}; then ${steps}`
+    ? `the VM needs a new instance id, which would make cloud-init treat it as a new machine, so first prepare the guest as described in ${PROTECTION}; then ${steps}`
     : `${steps}; see ${PROTECTION}`;
   return { reboot: 'at-risk', cause: found[0][0], remedy };
 }
