@@ -147,7 +147,7 @@ function readSubnet(subnet: Section): Addressing | undefined {
   if (type === 'ipv6_dhcpv6-stateless')
     findings.gap(
       typeField.key,
-      "Nova's schema does not have this subnet type, so the OpenStack network data has ipv6_slaac instead",
+      "Nova's schema does not have this type, so the OpenStack network data has ipv6_slaac instead",
     );
   const prefix = isStatic ? readPrefix(subnet, subnet.get('address')) : undefined;
   if (isStatic && prefix === undefined) findings.isIncomplete = true;
