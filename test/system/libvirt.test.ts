@@ -179,7 +179,7 @@ describe('on the bridge', () => {
     [
       "another machine takes the namespace's MAC address",
       `ip -n outsider link set eth0 address 02:00:a9:fe:a9:fe; knock outsider 10.0.0.15
-       bridge fdb show brport vnet9 | grep -q 02:00:a9:fe:a9:fe`,
+       bridge fdb show brport vnet9 | grep 02:00:a9:fe:a9:fe > /dev/null`,
     ],
     [
       "another machine asks the namespace from a guest's address",

@@ -237,7 +237,7 @@ describe('pins', () => {
       onHypervisor(`
         sed -i 's/^define guests = .*/define guests = "${guests}"/' /etc/metad-guests/rules.nft; ${PIN}
         ip -n vm114 neighbour flush all; knock vm114 ${ROUTER}
-        ip -n vm114 neighbour show ${ROUTER} | grep -q REACHABLE && printf yes || printf no`);
+        ip -n vm114 neighbour show ${ROUTER} | grep REACHABLE > /dev/null && printf yes || printf no`);
     await onHypervisor(`
       qm set 113 --net0 virtio=${MAC},bridge=vmbr0,firewall=${flag}
       qm destroy 114; qm create 114; qm set 114 ${HOOK}

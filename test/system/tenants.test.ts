@@ -98,7 +98,7 @@ describe('a listener for each tenant', () => {
       # A tenant needs no ARP to send to any address of the node.
       ip -n red neighbour replace 192.168.0.252 lladdr $(cat /sys/class/net/eth1/address) dev eth0
       nft 'table ip seen { chain in { type filter hook input priority 10; iifname eth1 ip daddr 192.168.0.252 counter; }; }'
-      echo "= red at blue's listener: $(ask red 192.168.0.252), $(nft list table ip seen | grep -q 'packets 0' && echo dropped || echo accepted)"
+      echo "= red at blue's listener: $(ask red 192.168.0.252), $(nft list table ip seen | grep 'packets 0' > /dev/null && echo dropped || echo accepted)"
       echo finished
       wait`;
     await terminals.start(script, 'finished');

@@ -47,7 +47,7 @@ try ES256 elliptic
 
 metadctl identity setup --lifetime 5s
 ask 127.0.0.11 '{"audience": "vault"}' > short
-while login short | grep -q client_token; do sleep 1; done
+while login short | grep client_token > /dev/null; do sleep 1; done
 try expired short
 
 metadctl identity withdraw all --yes
