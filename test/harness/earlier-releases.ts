@@ -15,6 +15,7 @@ export const RELEASES = {
   '0.6.0': { commit: '50edf59', level: 6 },
   '0.7.0': { commit: 'd378282', level: 7 },
   '0.8.0': { commit: 'dde728c', level: 8 },
+  '0.9.0': { commit: 'f57e87a', level: 9 },
 } as const;
 export type Release = keyof typeof RELEASES;
 
