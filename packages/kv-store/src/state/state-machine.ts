@@ -79,7 +79,8 @@ export class StateMachine {
   readonly #size: DatabaseSize;
   /** Caches the used size of the file at an applied index, because callers read it often. */
   #used: { readonly index: number; readonly bytes: number } | null = null;
-  readonly #walIndexHandle: number;
+  /** Null in a worker, because closing a second handle would release the whole process's locks on the index. */
+  readonly #walIndexHandle: number | null;
   /**
    * Whether the file had a table of the old layout (see table-layout.ts) when it was opened. If not, it never gets one.
    * @internal
@@ -134,7 +135,7 @@ export class StateMachine {
     this.#position = this.#readPosition();
     this.#isSealed = checkSeal(file, db, this.#position);
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
-    this.#walIndexHandle = reserveWalIndex(file);
+    this.#walIndexHandle = isInWorker ? null : reserveWalIndex(file);
   }
 
   /**
@@ -397,7 +398,7 @@ export class StateMachine {
     this.#checkpoints.close();
     if (this.#canSeal) writeSeal(this.#file, this.#db, this.#position);
     this.#db.close();
-    closeSync(this.#walIndexHandle);
+    if (this.#walIndexHandle !== null) closeSync(this.#walIndexHandle);
   }
 
   /** After an error, or while a worker writes, the position in memory may not be the one in the file. */
