@@ -1,4 +1,4 @@
-// npm run bench -- [suite …] [--seconds N] [--passes N] [--scale X] [--only TEXT]
+// npm run bench -- [suite …] [--seconds N] [--passes N] [--scale X] [--only TEXT] [--members N,…] [--servers NAME,…]
 //
 // Measures durable nodes on this machine, together with simpler programs that do the same work. Compare the
 // ratios, not the absolute numbers.
@@ -7,10 +7,12 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { SERVER_NAMES } from './app-cluster/servers.ts';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureAgent } from './suites/agent.ts';
 import { measureAgentFleet } from './suites/agent-fleet.ts';
+import { MAX_MEMBERS, measureAppCluster } from './suites/app-cluster.ts';
 import { measureApply } from './suites/apply.ts';
 import { measureAssignments } from './suites/assignments.ts';
 import { measureBackups } from './suites/backup.ts';
@@ -28,7 +30,7 @@ import { measureGateways, measureOldGateways } from './suites/gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureIdleGateways } from './suites/idle-gateways.ts';
 import { measureLargeValues } from './suites/large-values.ts';
-import { measureLastRelease } from './suites/last-release.ts';
+import { COMPARED_RELEASE, measureLastRelease } from './suites/last-release.ts';
 import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
 import { measureOperator } from './suites/operator.ts';
@@ -68,6 +70,7 @@ const SUITES = {
   profiles: measureProfiles,
   merge: measureMergedProfiles,
   waits: measureWaits,
+  'app-cluster': measureAppCluster,
   tree: measureTree,
   large: measureLargeValues,
   operator: measureOperator,
@@ -93,7 +96,7 @@ const SUITES = {
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
-const WITH_CASES = ['slow-node', 'slow-links', 'slow-all', 'sites', 'release-cluster'];
+const WITH_CASES = ['app-cluster', 'slow-node', 'slow-links', 'slow-all', 'sites', 'release-cluster'];
 
 const USAGE = `usage: npm run bench -- [suite …] [options]
 
@@ -109,7 +112,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
               the metadata port
   old-gateways  the same with 2,000 guests, and with gateways or nodes of release 0.6.0
-  agent-fleet  30,000 agents behind 300 gateways: idle, woken, and while nodes fail, compared with release 0.8.0
+  agent-fleet  30,000 agents behind 300 gateways: idle, woken, and while nodes fail, compared with release ${COMPARED_RELEASE}
   gateway-learners  reads through gateways with and without three learners, each node with a tenth of a core
   idle-gateways  the CPU that 1,000 gateways with 100 NICs cost each node while nothing changes
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
@@ -120,6 +123,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               compared with hosts that have their own copies
   merge       the CPU of a first boot from three profiles that add up, compared with one file of that size
   waits       10,000 waiting requests, compared with a node:http server
+  app-cluster  the CPU time of one change while all members of an application wait for the list of all members, compared
+              with a minimal node:http server, and with yunify-metad (if it is on the PATH)
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release 0.4.0
@@ -133,8 +138,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
   console     opening a branch, listing and finding hosts in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
-  release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release 0.8.0
-  boot-storm  the CPU of three nodes while 10,000 guests boot, on the plain port and behind gateways, compared with release 0.8.0
+  release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release ${COMPARED_RELEASE}
+  boot-storm  the CPU of three nodes while 10,000 guests boot, on the plain port and behind gateways, compared with release ${COMPARED_RELEASE}
   learners    10, 50 and 100 invited learners that join three voters at once: join time, links, the leader's CPU,
               and the time until a write wakes a waiter on the last one; needs 16 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
@@ -149,7 +154,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   slow-all    leadership transfers in ten minutes of full load on a busy machine, and in ten with all disks slow; needs cc
   sites       nodes behind lines with delay and limited bandwidth: joins of a learner, requests and boots, and a restart
               of the preferred voter, compared with etcd 3.6 or later (if it is on the PATH); needs Go
-  release-cluster  writes and crash failover of three healthy nodes, compared with two clusters of release 0.8.0
+  release-cluster  writes and crash failover of three healthy nodes, compared with two clusters of release ${COMPARED_RELEASE}
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone
 
@@ -158,7 +163,12 @@ options
   --passes N   number of measurements, of which the median counts (default: 3)
   --scale X    fraction of the leaves, waits, learners, rounds and overwrites, for a quick test without useful results (default: 1)
   --only TEXT  run only the cases whose names contain TEXT; for ${WITH_CASES.join(', ')}
+  --members N,…     the cluster sizes for app-cluster (default: 200, and also 20 and 1000 for the case json)
+  --servers NAME,…  the servers for app-cluster, from ${SERVER_NAMES.join(', ')} (default: all that are installed,
+               except ${COMPARED_RELEASE})
   --help       print this text
+
+To use a yunify-metad (the original Metad) that is not on the PATH, set the variable BENCH_ORIGINAL to its binary.
 `;
 
 const options = parseOptions();
@@ -182,6 +192,8 @@ function parseOptions() {
         passes: { type: 'string', default: '3' },
         scale: { type: 'string', default: '1' },
         only: { type: 'string' },
+        members: { type: 'string' },
+        servers: { type: 'string' },
         help: { type: 'boolean', default: false },
       },
     });
@@ -200,10 +212,17 @@ function parseOptions() {
   const names = Object.keys(SUITES).filter((name) => asked.includes(name));
   if (values.only !== undefined && !names.every((name) => WITH_CASES.includes(name)))
     return `--only works only with ${WITH_CASES.join(', ')}`;
-  return { help: values.help, only: values.only, names, seconds, passes, scale };
+  const [members, servers] = [values.members?.split(',').map(Number), values.servers?.split(',')];
+  if ((members ?? servers) !== undefined && names.some((name) => name !== 'app-cluster'))
+    return '--members and --servers work only with app-cluster';
+  if (members?.some((count) => !(Number.isInteger(count) && count > 0 && count <= MAX_MEMBERS)))
+    return `--members must be whole numbers from 1 to ${MAX_MEMBERS}, separated by commas`;
+  if (servers?.some((name) => !SERVER_NAMES.includes(name)))
+    return `--servers must be some of ${SERVER_NAMES.join(', ')}, separated by commas`;
+  return { help: values.help, only: values.only, members, servers, names, seconds, passes, scale };
 }
 
-async function run({ names, only, seconds, passes, scale }) {
+async function run({ names, only, members, servers, seconds, passes, scale }) {
   const { dir, remove } = makeDataDir();
   try {
     console.log(`${describeMachine(dir)}\n`);
@@ -214,7 +233,7 @@ async function run({ names, only, seconds, passes, scale }) {
     );
     for (const name of names) {
       const started = performance.now();
-      await SUITES[name]({ dir: join(dir, name), seconds, passes, scale, only });
+      await SUITES[name]({ dir: join(dir, name), seconds, passes, scale, only, members, servers });
       const took = ((performance.now() - started) / 1000).toFixed(0);
       console.log(`${name}: ${took} s; load average ${loadAverage()}\n`);
     }

@@ -72,6 +72,17 @@ const TABLES = {
     'one change concerns one',
     'comparison',
   ],
+  'app-cluster': [
+    'one change',
+    'json',
+    'yaml',
+    'root',
+    'private-keys',
+    'layers',
+    'events',
+    'all joins',
+    'growth',
+  ],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'comparison'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'comparison'],
   ...(CHROMIUM !== undefined && {
@@ -104,7 +115,16 @@ test.each(SUITES)(
 
 test('invalid options print the usage', () => {
   const run = (...args: string[]) => spawnSync(process.execPath, [BENCH, ...args], { encoding: 'utf8' });
-  for (const args of [['faster'], ['--fast'], ['--scale', '2'], ['--seconds', 'x'], ['--passes', '1.5']]) {
+  for (const args of [
+    ['faster'],
+    ['--fast'],
+    ['--scale', '2'],
+    ['--seconds', 'x'],
+    ['--passes', '1.5'],
+    ['write', '--members', '20'],
+    ['app-cluster', '--members', '20,x'],
+    ['app-cluster', '--servers', 'etcd'],
+  ]) {
     const { status, stderr } = run(...args);
     expect(status).toBe(2);
     expect(stderr).toMatch(/^usage: npm run bench/m);

@@ -106,18 +106,35 @@ export async function startPeers(dir: string): Promise<Server[]> {
   return [await startOriginal(), await startEtcd(dir)].filter((peer) => peer !== null);
 }
 
+const ORIGINAL = process.env.BENCH_ORIGINAL || 'yunify-metad';
+
+/** The version of the original Metad, or null if it is not installed. */
+export function originalVersion(): string | null {
+  const { status, stdout } = spawnSync(ORIGINAL, ['-version'], { encoding: 'utf8' });
+  if (status === 0) return /\d+\.\d+\S*/.exec(stdout)?.[0] ?? '';
+  if (process.env.BENCH_ORIGINAL) throw new Error(`BENCH_ORIGINAL: cannot run ${ORIGINAL} -version`);
+  return null;
+}
+
 /** It keeps everything in memory, without etcd behind it. */
-export async function startOriginal(): Promise<Server | null> {
-  const { status, stdout } = spawnSync('yunify-metad', ['-version'], { encoding: 'utf8' });
-  if (status !== 0) return null;
+export async function startEmptyOriginal(): Promise<{ port: number; manage: number; child: ChildProcess }> {
+  if (originalVersion() === null)
+    throw new Error('the original Metad is not installed; set BENCH_ORIGINAL to the path of its binary');
   const [port = 0, manage = 0] = await reservePorts(2);
   const listen = ['-listen', `127.0.0.1:${port}`, '-listen_manage', `127.0.0.1:${manage}`];
-  const child = start('yunify-metad', ['-backend', 'local', '-xff', '-log_level', 'error', ...listen]);
+  const child = start(ORIGINAL, ['-backend', 'local', '-xff', '-log_level', 'error', ...listen]);
+  await until(async () => (await statusOf(`${urlOf(manage)}/health`)) === 200, { what: ORIGINAL });
+  return { port, manage, child };
+}
+
+export async function startOriginal(): Promise<Server | null> {
+  const version = originalVersion();
+  if (version === null) return null;
+  const { port, manage, child } = await startEmptyOriginal();
   const url = urlOf(manage);
-  await until(async () => (await statusOf(`${url}/health`)) === 200, { what: 'yunify-metad' });
   await send('PUT', `${url}/v1/data${SHARED_PATH}`, SHARED_VALUES);
   return {
-    name: `yunify/metad ${/\d+\.\d+\S*/.exec(stdout)?.[0] ?? ''}`,
+    name: `yunify/metad ${version}`,
     port,
     child,
     async register(hosts) {

@@ -8,7 +8,7 @@ import { end } from '../processes.mjs';
 import { digits, printRatios, printTable } from '../report.mjs';
 import { timeOf } from './operator.ts';
 
-export const COMPARED_RELEASE = '0.8.0';
+export const COMPARED_RELEASE = '0.9.0';
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
 const TURNS_PER_PASS = 5;

@@ -10,8 +10,8 @@ import { end, runJob } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
 import { selected } from '../slow/cases.ts';
 import { runRound } from './failover.ts';
+import { COMPARED_RELEASE } from './last-release.ts';
 
-const RELEASE = '0.8.0';
 const WARM_UP_SECONDS = 5;
 
 type Measure = (nodes: Node[], seconds: number) => Promise<number>;
@@ -69,8 +69,8 @@ export async function measureReleaseCluster({
 }: SuiteOptions): Promise<void> {
   const cases = selected(CASES, only);
   const obstacle = whyNoReleases();
-  if (obstacle !== null) throw new Error(`cannot build ${RELEASE}: ${obstacle}`);
-  const released = metadOf(buildRelease(RELEASE));
+  if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
+  const released = metadOf(buildRelease(COMPARED_RELEASE));
   const builds = [metad, released, released].map((start) => ({
     start,
     results: cases.map((): number[] => []),
@@ -98,10 +98,10 @@ export async function measureReleaseCluster({
     [
       'median (range)',
       'metad',
-      RELEASE,
-      `${RELEASE} again`,
-      `metad / ${RELEASE}`,
-      `${RELEASE} again / ${RELEASE}`,
+      COMPARED_RELEASE,
+      `${COMPARED_RELEASE} again`,
+      `metad / ${COMPARED_RELEASE}`,
+      `${COMPARED_RELEASE} again / ${COMPARED_RELEASE}`,
     ],
     rows,
   );

@@ -1,0 +1,153 @@
+import { connect, type Socket } from 'node:net';
+import { until } from '../cells.mjs';
+import { MarkFinder, ResponseReader } from './responses.ts';
+import { addressOf, MARKS } from './workload.ts';
+
+export const EVENT_STREAM = 'text/event-stream';
+
+/** How the members follow the data, and what they expect. */
+export interface Following {
+  readonly port: number;
+  readonly path: string;
+  readonly accept: string;
+  /** Further parameters, such as `&envelope=true`. */
+  readonly query?: string;
+  readonly sendsVersion: boolean;
+  /** A response with a change must contain the member's own token, and no response may contain another. */
+  readonly hasPrivateTokens: boolean;
+  /** The least size of a response with a change. */
+  readonly minBytes: number;
+}
+
+const RETRY_MS = 100;
+const CHANGE_LIMIT_MS = 20 * 60_000;
+/** All connections read into this buffer. */
+const READ_BUFFER = Buffer.allocUnsafe(256 * 1024);
+
+/** The load generator. Each member has one connection, on which it keeps a long poll or an event stream open. */
+export class Members {
+  /** All bytes received, including headers. */
+  bytes = 0;
+  failed = 0;
+  firstFailure: string | null = null;
+  readonly #following: Following;
+  readonly #sockets = new Set<Socket>();
+  /** The latest change that each member has received. */
+  readonly #changes = new Map<number, number>();
+  #lastArrivalAt = 0;
+  #isClosed = false;
+
+  constructor(following: Following) {
+    this.#following = following;
+  }
+
+  /** Connects a member. Without `version`, its first request returns the current data. */
+  add(member: number, version?: string): Promise<void> {
+    this.#changes.set(member, 0);
+    return this.#connect(member, version);
+  }
+
+  /** Waits until every member has received `change`. Returns the `performance.now()` of the last arrival. */
+  async untilAllHave(change: number): Promise<number> {
+    const allHave = (): boolean => {
+      if (this.#isClosed) throw new Error(`the members have stopped: ${this.firstFailure}`);
+      return [...this.#changes.values()].every((latest) => latest >= change);
+    };
+    await until(allHave, { limitMs: CHANGE_LIMIT_MS, what: `change ${change} at all members` });
+    return this.#lastArrivalAt;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #connect(member: number, firstVersion: string | undefined): Promise<void> {
+    const { port, accept, hasPrivateTokens } = this.#following;
+    const [changes, tokens] = [new MarkFinder(MARKS.change), new MarkFinder(MARKS.token)];
+    let [status, size, version] = [0, 0, firstVersion];
+    const ask = (): void => void socket.write(this.#requestOf(member, version));
+    const reader = new ResponseReader({
+      head: (newStatus, newVersion) => {
+        status = newStatus;
+        if (status === 200) version = newVersion ?? version;
+      },
+      body: (piece) => {
+        size += piece.length;
+        changes.feed(piece);
+        if (hasPrivateTokens) tokens.feed(piece);
+      },
+      end: () => {
+        const body = { size, changes: changes.take(), tokens: tokens.take() };
+        size = 0;
+        if (status !== 200) {
+          this.#fail(member, `got status ${status}`);
+          setTimeout(ask, RETRY_MS);
+          return;
+        }
+        if (accept !== EVENT_STREAM) ask();
+        this.#check(member, body);
+      },
+    });
+    const callback = (length: number): boolean => {
+      this.bytes += length;
+      reader.feed(READ_BUFFER.subarray(0, length));
+      return true;
+    };
+    const socket = connect({
+      host: '127.0.0.1',
+      port,
+      noDelay: true,
+      onread: { buffer: READ_BUFFER, callback },
+    });
+    this.#sockets.add(socket);
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ECONNREFUSED') this.#abort(member, 'cannot connect, because the server has ended');
+    });
+    socket.once('close', () => {
+      this.#sockets.delete(socket);
+      if (this.#isClosed) return;
+      this.#fail(member, 'lost its connection');
+      setTimeout(() => this.#isClosed || this.#connect(member, version), RETRY_MS);
+    });
+    ask();
+    return new Promise((resolve) => socket.once('connect', resolve).once('close', () => resolve()));
+  }
+
+  #requestOf(member: number, version: string | undefined): string {
+    const { path, accept, query = '', sendsVersion } = this.#following;
+    const waits = version !== undefined && accept !== EVENT_STREAM;
+    const wait = waits ? `wait=true&timeout=600${sendsVersion ? `&prev_version=${version}` : ''}` : '';
+    const headers = `Host: localhost\r\nAccept: ${accept}\r\nX-Forwarded-For: ${addressOf(member)}\r\n`;
+    return `GET ${path}?${wait}${query} HTTP/1.1\r\n${headers}\r\n`;
+  }
+
+  #check(
+    member: number,
+    { size, changes, tokens }: { size: number; changes: number[]; tokens: number[] },
+  ): void {
+    const { hasPrivateTokens, minBytes } = this.#following;
+    const foreign = tokens.find((owner) => owner !== member);
+    if (foreign !== undefined) this.#abort(member, `received the token of member ${foreign}`);
+    // A response can contain the changed value several times, and no copy may be outdated.
+    const change = changes.length === 0 ? 0 : Math.min(...changes);
+    if (changes.some((other) => other !== change))
+      this.#abort(member, `received a mix of the changes ${changes}`);
+    if (change <= (this.#changes.get(member) ?? 0)) return;
+    if (hasPrivateTokens && tokens.length === 0) this.#abort(member, 'did not receive its own token');
+    if (size < minBytes) this.#abort(member, `received ${size} bytes instead of at least ${minBytes}`);
+    this.#changes.set(member, change);
+    this.#lastArrivalAt = performance.now();
+  }
+
+  #fail(member: number, what: string): void {
+    this.failed += 1;
+    this.firstFailure ??= `member ${member} ${what}`;
+  }
+
+  /** Wrong content makes the figures meaningless, so it ends the run. */
+  #abort(member: number, what: string): void {
+    if (!this.#isClosed) this.firstFailure = `member ${member} ${what}`;
+    this.close();
+  }
+}
