@@ -144,8 +144,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               and the time until a write wakes a waiter on the last one; needs 16 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
               compared with etcd (if it is on the PATH); 15 rounds per fault, or --passes if that is more
-  elections   needless elections in ten minutes of a flapping link, and in ten of busy loops, compared with the
-              last release and etcd (if it is on the PATH)
+  elections   needless elections in ten minutes of a flapping link, and in ten of busy loops, compared with
+              release 0.3.0 and etcd (if it is on the PATH)
   slow-node   one node has a slow disk, slow links or a starved process: latency at the others, compared with etcd (if it
               is on the PATH), and the time until guests leave it and the health check reports it; needs Go and cc
   slow-election  time without writes after a crash of the leader while a follower's fsync takes 3 s, compared with etcd

@@ -1,10 +1,11 @@
 import type { ChildProcess } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { buildAgent } from '../../harness/agent.ts';
 import { until } from '../cells.mjs';
 import { put, startCluster } from '../cluster.mjs';
+import { CpuClock } from '../cpu-clock.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { end, residentBytes, start } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
@@ -103,9 +104,10 @@ function printTimes(agents: readonly Agent[], times: readonly Times[]): void {
 
 async function printIdleCost(agents: readonly Agent[], idleMs: number): Promise<void> {
   await sleep(PAUSE_MS);
-  const before = agents.map(({ child }) => cpuMs(child));
+  const clocks = agents.map(({ child }) => new CpuClock(child));
+  const before = clocks.map((clock) => clock.ms());
   await sleep(idleMs);
-  const used = agents.map(({ child }, i) => cpuMs(child) - (before[i] ?? 0));
+  const used = clocks.map((clock, i) => clock.ms() - (before[i] ?? 0));
   const mib = agents.map(({ child }) => residentBytes({ pid: child.pid }) / 2 ** 20);
   printTable(
     ['a waiting agent', 'resident MiB', 'ratio', `CPU ms in ${idleMs / 1000} s`, 'ratio'],
@@ -117,12 +119,4 @@ async function printIdleCost(agents: readonly Agent[], idleMs: number): Promise<
 function ratio(figures: readonly number[], index: number): string {
   const base = figures[1];
   return digits(base ? (figures[index] ?? 0) / base : null, 2);
-}
-
-/** The time of all threads on a processor. The clock ticks of `cpuSeconds` are too coarse for an idle process. */
-function cpuMs({ pid }: Pick<ChildProcess, 'pid'>): number {
-  const nanoseconds = readdirSync(`/proc/${pid}/task`).map((thread) =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10),
-  );
-  return nanoseconds.reduce((sum, one) => sum + one, 0) / 1e6;
 }
