@@ -34,6 +34,9 @@ export interface Result extends Cost {
 }
 
 const JOINS_PER_SECOND = 10;
+/** A server that sends nothing and is almost idle for this long will not deliver the change anymore. */
+const STALL_MS = 2000;
+const STALL_CPU_SHARE = 0.05;
 
 /** Measures one case on a new process of one server. */
 export async function measureCase(run: Run): Promise<Result> {
@@ -119,7 +122,17 @@ async function costOf(
 ): Promise<Cost> {
   const [cpuBefore, bytesBefore] = [server.clock.ms(), members.bytes];
   const writtenAt = await write();
-  const lastMs = (await members.untilAllHave(change)) - writtenAt;
+  const watchdog = onStall(server, members, () => members.reread(change));
+  const lastMs = (await members.untilAllHave(change).finally(() => clearInterval(watchdog))) - writtenAt;
   await server.clock.untilIdle();
   return { cpuMs: server.clock.ms() - cpuBefore, lastMs, bytes: members.bytes - bytesBefore };
+}
+
+function onStall({ child, clock }: AppServer, members: Members, listener: () => void): NodeJS.Timeout {
+  let [cpuMs, bytes] = [clock.ms(), members.bytes];
+  return setInterval(() => {
+    if ((child.exitCode ?? child.signalCode) !== null) return;
+    if (members.bytes === bytes && clock.ms() - cpuMs < STALL_CPU_SHARE * STALL_MS) listener();
+    [cpuMs, bytes] = [clock.ms(), members.bytes];
+  }, STALL_MS);
 }

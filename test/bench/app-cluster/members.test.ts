@@ -7,8 +7,11 @@ import { MarkFinder, ResponseReader } from './responses.ts';
 
 // The benchmark's figures are valid only if its load generator notices wrong responses.
 
+/** Without a status, the server holds the request. */
+type Response = [status?: number, body?: string];
+
 /** Starts member 7 with a server that sends these responses in turn, and holds all further requests. */
-async function memberWith(...responses: [status: number, body: string][]): Promise<Members> {
+async function memberWith(responses: Response[]): Promise<Members> {
   const server = createServer((_, response) => {
     const [status, body] = responses.shift() ?? [];
     if (status !== undefined) response.writeHead(status, { 'X-Metad-Version': 2 }).end(body);
@@ -26,9 +29,25 @@ async function memberWith(...responses: [status: number, body: string][]): Promi
 }
 
 test('a member repeats its request until it has the change, and counts the failures', async () => {
-  const members = await memberWith([200, 'Q000001 Z000007'], [503, 'busy'], [200, 'Q000002 Z000007']);
+  const members = await memberWith([
+    [200, 'Q000001 Z000007'],
+    [503, 'busy'],
+    [200, 'Q000002 Z000007'],
+  ]);
   await members.untilAllHave(2);
   expect(members).toMatchObject({ failed: 1, firstFailure: 'member 7 got status 503' });
+});
+
+test('a member that has missed a change reads again, but only once', async () => {
+  const responses: Response[] = [[], [200, 'Q000002 Z000007']];
+  const members = await memberWith(responses);
+  await expect.poll(() => responses.length).toBe(1);
+  members.reread(2);
+  await members.untilAllHave(2);
+  expect(members).toMatchObject({ failed: 1, firstFailure: 'member 7 missed change 2' });
+  members.reread(3);
+  members.reread(3);
+  await expect(members.untilAllHave(3)).rejects.toThrow('member 7 cannot read change 3');
 });
 
 test.each([
@@ -37,7 +56,7 @@ test.each([
   ['Q000002 Q000001 Z000007', 'received a mix of the changes 2,1'],
   ['Q000002Z000007', 'received 14 bytes instead of at least 15'],
 ])('the response "%s" ends the run', async (body, message) => {
-  const members = await memberWith([200, body]);
+  const members = await memberWith([[200, body]]);
   await expect(members.untilAllHave(2)).rejects.toThrow(message);
 });
 

@@ -31,10 +31,11 @@ export class Members {
   failed = 0;
   firstFailure: string | null = null;
   readonly #following: Following;
-  readonly #sockets = new Set<Socket>();
+  readonly #sockets = new Map<number, Socket>();
   /** The latest change that each member has received. */
   readonly #changes = new Map<number, number>();
   #lastArrivalAt = 0;
+  #rereadChange = 0;
   #isClosed = false;
 
   constructor(following: Following) {
@@ -57,9 +58,23 @@ export class Members {
     return this.#lastArrivalAt;
   }
 
+  /** Fails the requests that have missed `change`, and reads the current data instead. Ends the run if that did not help. */
+  reread(change: number): void {
+    for (const [member, latest] of this.#changes) {
+      if (latest >= change || this.#isClosed) continue;
+      if (this.#rereadChange === change) this.#abort(member, `cannot read change ${change}`);
+      else {
+        this.#fail(member, `missed change ${change}`);
+        this.#sockets.get(member)?.destroy();
+        void this.#connect(member, undefined);
+      }
+    }
+    this.#rereadChange = change;
+  }
+
   close(): void {
     this.#isClosed = true;
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#sockets.values()) socket.destroy();
   }
 
   #connect(member: number, firstVersion: string | undefined): Promise<void> {
@@ -100,13 +115,12 @@ export class Members {
       noDelay: true,
       onread: { buffer: READ_BUFFER, callback },
     });
-    this.#sockets.add(socket);
+    this.#sockets.set(member, socket);
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ECONNREFUSED') this.#abort(member, 'cannot connect, because the server has ended');
     });
     socket.once('close', () => {
-      this.#sockets.delete(socket);
-      if (this.#isClosed) return;
+      if (this.#isClosed || this.#sockets.get(member) !== socket) return;
       this.#fail(member, 'lost its connection');
       setTimeout(() => this.#isClosed || this.#connect(member, version), RETRY_MS);
     });

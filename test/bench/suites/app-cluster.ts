@@ -44,7 +44,8 @@ export async function measureAppCluster(options: Options): Promise<void> {
           throw new Error(`${title} with ${count} members failed on ${name}`, { cause });
         });
         results.set(name, result);
-        if (result.firstFailure !== null)
+        // The original Metad is known to miss changes, so its failures are only counted.
+        if (result.firstFailure !== null && name !== 'original')
           console.log(`first failure of ${title} with ${count} members on ${name}: ${result.firstFailure}\n`);
       }
       tables[workload.grows ? 'all joins' : 'one change'].push(...rowsOf(title, count, results));
