@@ -113,14 +113,35 @@ export function sendBody(outgoing: Writable, body: Body | Buffer, length: number
   else sendPieces(outgoing, body);
 }
 
-/** Sends the pieces as fast as the client reads, at most one piece per turn of the event loop, and ends the response. */
+/** Pieces are written together up to this size, because each write is a system call. */
+const BYTES_PER_TURN = 384 * 1024;
+
+/** Returns the pieces that are written in each turn of the event loop. */
+export function inBatches<T extends string | Buffer>(pieces: readonly T[]): T[][] {
+  const batches: T[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const piece of pieces) {
+    if (bytes + piece.length > BYTES_PER_TURN) {
+      batches.push([]);
+      bytes = 0;
+    }
+    batches.at(-1)?.push(piece);
+    bytes += piece.length;
+  }
+  return batches;
+}
+
+/** Sends the pieces as fast as the client reads, one batch per turn of the event loop, and ends the response. */
 export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void {
-  let next = 0;
+  const batches = inBatches(pieces).reverse();
   const send = (): void => {
-    const piece = pieces[next];
-    next += 1;
-    if (piece === undefined) outgoing.end();
-    else if (outgoing.write(piece)) setImmediate(send);
+    let isWritable = true;
+    outgoing.cork();
+    for (const piece of batches.pop() ?? []) isWritable = outgoing.write(piece);
+    // `end` also uncorks.
+    if (batches.length === 0) return void outgoing.end();
+    outgoing.uncork();
+    if (isWritable) setImmediate(send);
     // A fast socket emits `drain` in the same turn of the event loop, so yield here too, to let other requests run.
     else outgoing.once('drain', () => setImmediate(send));
   };

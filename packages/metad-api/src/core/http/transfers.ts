@@ -1,6 +1,6 @@
 import type { Answer } from './answer.ts';
 import type { ApiRequest } from './api-request.ts';
-import { Budget, type BudgetAccount, type BudgetUse, type Share } from './budget.ts';
+import { Budget, type BudgetUse, type Share } from './budget.ts';
 import type { Problem } from './problem.ts';
 
 /**
@@ -11,7 +11,10 @@ export const FREE_BYTES = 64 * 1024;
 
 const MAX_SENT_BYTES = 256 * 1024 * 1024;
 
-/** A large response that is being sent. */
+/** The memory of a body: a buffer that many responses may share, or the response itself if its body is a string. */
+type Memory = ArrayBufferLike | Answer;
+
+/** Memory that is being sent. */
 interface Sending {
   readonly share: Share;
   readonly bytes: number;
@@ -30,7 +33,7 @@ export class Transfers implements TransfersInUse {
   readonly received: Budget;
   /** Bytes of responses that are being sent. */
   readonly sent = new Budget({ things: 'bytes of unsent responses', limit: MAX_SENT_BYTES });
-  readonly #sending = new Map<Answer, Sending>();
+  readonly #sending = new Map<Memory, Sending>();
 
   constructor(options: { readonly maxReceivedBytes: number }) {
     this.received = new Budget({ things: 'bytes of request bodies', limit: options.maxReceivedBytes });
@@ -38,30 +41,49 @@ export class Transfers implements TransfersInUse {
 
   /**
    * Reserves memory for a response until its client has received it. Returns a problem if there is none left, else
-   * null. A response that many clients share is in memory once. It is charged once, to the first client, until the last
+   * null. A buffer that many responses share is in memory once. It is charged once, to the first client, until the last
    * client has received it.
    */
   admit(answer: Answer, request: Pick<ApiRequest, 'claimant' | 'onDone'>): Problem | null {
     if (answer.length <= FREE_BYTES) return null;
-    const sending = this.#sending.get(answer) ?? this.#begin(answer, request.claimant);
-    if ('reason' in sending) return sending;
-    sending.receivers += 1;
+    const { body } = answer;
+    const parts = new Set<Memory>(typeof body === 'string' ? [answer] : body.map(({ buffer }) => buffer));
+    const problem = this.#charge(
+      [...parts].filter((part) => !this.#sending.has(part)),
+      request,
+    );
+    if (problem !== null) return problem;
+    for (const part of parts) this.#countReceivers(part, 1);
     request.onDone(() => {
-      sending.receivers -= 1;
-      if (sending.receivers > 0) return;
-      this.#sending.delete(answer);
-      this.sent.giveBack(sending.share, sending.bytes);
+      for (const part of parts) this.#countReceivers(part, -1);
     });
     return null;
   }
 
-  #begin(answer: Answer, account: BudgetAccount): Sending | Problem {
+  #charge(parts: readonly Memory[], request: Pick<ApiRequest, 'claimant'>): Problem | null {
+    if (parts.length === 0) return null;
+    const sizes = parts.map((part) => ('byteLength' in part ? part.byteLength : part.length));
     // A response that is larger than the entire budget can be sent while no other large response is in progress.
-    const bytes = Math.min(answer.length, MAX_SENT_BYTES);
-    const share = this.sent.take(account, bytes);
+    let left = Math.min(
+      sizes.reduce((sum, size) => sum + size),
+      MAX_SENT_BYTES,
+    );
+    const share = this.sent.take(request.claimant, left);
     if (share.type === 'problem') return share.problem;
-    const sending = { share: share.value, bytes, receivers: 0 };
-    this.#sending.set(answer, sending);
-    return sending;
+    for (const [i, part] of parts.entries()) {
+      const bytes = Math.min(sizes[i] ?? 0, left);
+      left -= bytes;
+      this.#sending.set(part, { share: share.value, bytes, receivers: 0 });
+    }
+    return null;
+  }
+
+  #countReceivers(part: Memory, change: number): void {
+    const sending = this.#sending.get(part);
+    if (sending === undefined) return;
+    sending.receivers += change;
+    if (sending.receivers > 0) return;
+    this.#sending.delete(part);
+    if (sending.bytes > 0) this.sent.giveBack(sending.share, sending.bytes);
   }
 }

@@ -1,5 +1,6 @@
-import { createHash } from 'node:crypto';
+import { createCipheriv, randomBytes } from 'node:crypto';
 import type { Answer } from '../http/answer.ts';
+import { inBatches } from '../http/node-http.ts';
 import { nextTurn } from '../steps.ts';
 
 /** A server-sent event that shows a state. */
@@ -42,18 +43,29 @@ export function stateEventOf(answer: Answer): Promise<StateEvent> {
 async function makeEvent({ status, version, body }: Answer): Promise<StateEvent> {
   const [type, data] = status === 200 ? ['state', body] : ['missing', 'null'];
   const head = `event: ${type}\nid: ${version}\ndata: `;
+  const mac = createCipheriv('aes-128-gcm', DIGEST_KEY, DIGEST_NONCE);
+  let frame: StateEvent['frame'];
   if (typeof data === 'string') {
-    const text = `${head}${data}${FRAME_END}`;
-    const digest = status === 200 ? createHash('sha256').update(data).digest('base64') : '';
-    return { frame: [Buffer.from(text)], digest };
+    const text = Buffer.from(`${head}${data}${FRAME_END}`);
+    mac.setAAD(text.subarray(head.length, -FRAME_END.length));
+    frame = [text];
+  } else {
+    for (const [i, batch] of inBatches(data).entries()) {
+      if (i > 0) await nextTurn();
+      for (const piece of batch) mac.setAAD(piece);
+    }
+    frame = [head, ...data, FRAME_END];
   }
-  const hash = createHash('sha256');
-  for (const piece of data) {
-    hash.update(piece);
-    await nextTurn();
-  }
-  return { frame: [head, ...data, FRAME_END], digest: hash.digest('base64') };
+  mac.final();
+  return { frame, digest: mac.getAuthTag().toString('base64') };
 }
+
+/**
+ * The digest is a GMAC, because each stream with a state of its own needs one, and SHA-256 would cost more than sending
+ * the event. No digest leaves the process, so the nonce may repeat, and nobody can construct a collision.
+ */
+const DIGEST_KEY = randomBytes(16);
+const DIGEST_NONCE = Buffer.alloc(12);
 
 const FRAME_END = '\n\n';
 

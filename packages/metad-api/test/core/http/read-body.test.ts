@@ -9,16 +9,18 @@ import { settle, TestNode } from '../../support/test-node.ts';
 
 /** Enough for a busy machine. */
 const LIMIT_MS = 30_000;
-const PIECES = ['one', 'two', 'three'].map((text) => Buffer.from(text));
+const PIECES = ['one', 'two', 'three'].map((text) => Buffer.from(text.padEnd(256 * 1024)));
 
 /** A response whose client reads a piece on each `drain`. */
 class SlowResponse extends EventEmitter {
   readonly written: string[] = [];
   isEnded = false;
   takes = false;
+  readonly cork = vi.fn();
+  readonly uncork = vi.fn();
 
   write(piece: Buffer): boolean {
-    this.written.push(piece.toString());
+    this.written.push(piece.toString().trim());
     return this.takes;
   }
 
@@ -42,7 +44,14 @@ describe('the pieces of a body', () => {
     expect(response).toMatchObject({ written: ['one', 'two', 'three'], isEnded: true });
   });
 
-  test('leave a turn of the event loop between two pieces', async () => {
+  test('are written together if they are small', () => {
+    const response = new SlowResponse();
+    const pieces = ['{', 'one'.padEnd(256 * 1024), ',', 'two', '}'].map((text) => Buffer.from(text));
+    sendPieces(response as unknown as ServerResponse, pieces);
+    expect(response).toMatchObject({ written: ['{', 'one', ',', 'two', '}'], isEnded: true });
+  });
+
+  test('leave a turn of the event loop between two large pieces', async () => {
     const response = new SlowResponse();
     response.takes = true;
     sendPieces(response as unknown as ServerResponse, PIECES);
