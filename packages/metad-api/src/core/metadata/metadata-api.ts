@@ -22,7 +22,6 @@ import {
   isPretty,
   isWait,
   readJitterMs,
-  readPreviousVersion,
   readTimeoutMs,
   wantsPresentState,
 } from '../http/query-options.ts';
@@ -43,6 +42,7 @@ import { Admission, type AdmissionParts } from './admission.ts';
 import { readEnvelope } from './envelope.ts';
 import type { EventStreams } from './event-stream.ts';
 import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
+import { readWaitStart } from './named-versions.ts';
 import { OpenWait } from './open-wait.ts';
 import { PendingResponse, type ResponseParts } from './pending-response.ts';
 import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from './request-kinds.ts';
@@ -281,7 +281,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       response.mistakeFields = IGNORED_VERSION;
       this.#parts.onIgnoredVersion?.(client, ignored);
     }
-    const since = readPreviousVersion(query) ?? (etagVersion === 'any' ? null : etagVersion);
+    const since = readWaitStart(request, query, etagVersion === 'any' ? null : etagVersion);
     const problem = await this.#parts.consistency.ensure(response, timeoutMs.value);
     if (problem !== null) return this.#problem(problem, form);
     // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not

@@ -30,6 +30,19 @@ export function readNamedVersions(request: ApiRequest, query: URLSearchParams | 
   };
 }
 
+/**
+ * Returns the version after which a long poll waits for a change; null to wait from now. `tagged` is the version of the
+ * request's ETag.
+ */
+export function readWaitStart(
+  request: ApiRequest,
+  query: URLSearchParams,
+  tagged: Version | null,
+): Version | null {
+  const stated = readPreviousVersion(query) ?? tagged;
+  return stated ?? (wantsPresentState(query) ? null : readVersion(request.header('x-metad-version') ?? null));
+}
+
 function newestTag(header: string | undefined): Version | null {
   const list = header === undefined ? null : readEtags(header);
   if (list?.type !== 'tags' || list.tags.length === 0) return null;

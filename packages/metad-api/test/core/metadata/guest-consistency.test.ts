@@ -252,3 +252,14 @@ test('maxLag never gives way, and after meta_data.json its refusal is a dropped 
   node.clock.advance(300_000);
   expect(await shown(await node.metadata(USER_DATA))).toBe('503 no quorum, stale');
 });
+
+test('a long poll with its version only in the header gets a missed change immediately', async () => {
+  const node = new TestNode();
+  await node.allow('10.1.0.1', '/a');
+  const seen = await node.write('PUT', '/v1/data/a', 'old');
+  const missed = await node.write('PUT', '/v1/data/a', 'new');
+  const from = (version: number) => ({ headers: { 'x-metad-version': String(version) } });
+  expect(await (await node.metadata('/a?wait=true', from(seen))).text()).toBe('new');
+  expect(await (await node.hold('/a?wait=true', from(missed))).isAnswered()).toBe(false);
+  expect(await (await node.hold(`/a?wait=true&prev_version=${missed}`, from(seen))).isAnswered()).toBe(false);
+});
