@@ -45,6 +45,9 @@ export function* classifyLayerChanges(
         return { effect: 'seen' };
       const after = yield* layersNow.overlaysTo(isInAnswer ? path : below);
       const isShown = isInAnswer && after.every(({ first }) => first <= layer);
+      // The response has something where it had nothing, for example a new member of a cluster.
+      if (isInAnswer && before.at(-1)?.winner === -1 && after.at(-1)?.winner !== -1)
+        return { effect: 'seen' };
       // The leaf is not shadowed now, or the layers combine in another way. The response may still be the same.
       if (isShown || after.some(({ first }, i) => first !== before[i]?.first)) return { effect: 'unclear' };
     }
