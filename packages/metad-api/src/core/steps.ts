@@ -64,6 +64,15 @@ export function finishWithin<T extends object>(steps: Steps<T>, maxSteps: number
   return null;
 }
 
+/** Runs `steps`, and calls `onLong` if they yield, before the first pause. */
+export function* watched<T>(steps: Steps<T>, onLong: () => void): Steps<T> {
+  const first = steps.next();
+  if (first.done) return first.value;
+  onLong();
+  yield;
+  return yield* steps;
+}
+
 /** Resolves in the next turn of the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));

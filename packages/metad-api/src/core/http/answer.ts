@@ -50,7 +50,7 @@ interface WireForm {
  * Prepared bodies from this size on are kept as bytes. A shorter body stays a string, because Node.js then joins it
  * with the headers, which is faster.
  */
-const MIN_SHARED_BYTES = 16 * 1024;
+export const MIN_SHARED_BYTES = 16 * 1024;
 
 export function answerOf(options: {
   readonly status?: number;

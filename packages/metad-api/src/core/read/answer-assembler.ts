@@ -2,8 +2,8 @@ import type { Version } from '@metad/kv-store';
 import { type Answer, type Body, fieldsOf, prepared } from '../http/answer.ts';
 import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form, type Format } from '../http/negotiate.ts';
-import { frameOf } from '../render/render.ts';
-import type { Content } from './answer-cache.ts';
+import { frameOf } from '../render/fields.ts';
+import type { Content } from './fragment.ts';
 
 /** The headers of all responses with one version and format. */
 interface VersionHeaders {
@@ -27,7 +27,7 @@ export class AnswerAssembler {
   readonly #tags: Partial<Record<Format, VersionHeaders>> = {};
   /**
    * Recent large responses, by the body of a large fragment in them. Clients that get the same response object share
-   * its charge in `Transfers`, and its event in a stream.
+   * its event in a stream.
    */
   #byLargeBody = new WeakMap<object, Assembled>();
   /** The last response that `whole` has built from a small body, which is a string and can't be the key of a WeakMap. */
@@ -63,7 +63,8 @@ export class AnswerAssembler {
       total += before.length + length;
       if (typeof body === 'string') text += before + body;
       else {
-        pieces.push(Buffer.from(text + before), ...body);
+        pieces.push(Buffer.from(text + before));
+        for (const piece of body) pieces.push(piece);
         [large, text] = [body, ''];
       }
     }

@@ -1,56 +1,15 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
-import type { Answer, Body } from '../http/answer.ts';
 import { STATUS_OF } from '../http/problem.ts';
-import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
+import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { Entitlement } from '../view/entitlements.ts';
+import { METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
-
-/** Rendered content: a whole response without its version, or the text of one top-level field of a document. */
-export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;
-
-/** An entry of the cache. It is valid from version `readAt` until a change updates one of its slots in `ChangeStamps`. */
-interface Entry extends Cached {
-  readonly readAt: Version;
-  readonly slots: Slots;
-}
-
-/**
- * Rendered text that clients share: a whole response, or one name in the top level of `/self`. Its key describes its
- * targets and the rules below them, so all clients that see the same data share one fragment.
- *
- * A fragment is refreshed in place. After a change, the first reader refreshes it for all cached responses that contain
- * it.
- */
-export class Fragment implements Entry, Content {
-  isUsed = false;
-  weight = 0;
-  readAt: Version;
-  readonly slots: Slots;
-  /** From `answerKey` or `topLevelFieldsOf`. Empty once the fragment is evicted. */
-  key: string;
-  status = EVICTED;
-  contentType = '';
-  body: Body = '';
-  length = 0;
-  /**
-   * Whether the fragment was refreshed, or found valid in a cached response, since `AnswerCache.sweep` last checked it.
-   */
-  isNeeded = true;
-
-  constructor(key: string, readAt: Version, slots: Slots) {
-    this.key = key;
-    this.readAt = readAt;
-    this.slots = slots;
-  }
-}
-
-/** The status of a fragment that has no content. */
-const EVICTED = 0;
+import { type CachedPart, type Entry, Fragment, type NewPart } from './fragment.ts';
 
 /**
  * The cached response to one query of one client, as a list of shared fragments. The slots of this entry track changes
@@ -153,7 +112,7 @@ export class AnswerCache {
       if (!(entry instanceof Fragment)) return;
       // Cached responses may still refer to the evicted fragment.
       entry.key = '';
-      fill(entry, NO_CONTENT);
+      entry.clear();
     });
   }
 
@@ -201,8 +160,13 @@ export class AnswerCache {
     if (!this.#markAndCheck(cached, version)) return false;
     const { fragments } = cached;
     if (fragments instanceof Fragment) return this.#markAndCheckFragment(fragments, version);
-    for (const fragment of fragments) if (!this.#markAndCheckFragment(fragment, version)) return false;
-    return true;
+    let size = 0;
+    for (const fragment of fragments) {
+      if (!this.#markAndCheckFragment(fragment, version)) return false;
+      size += fragment.size;
+    }
+    // Other clients may have refreshed the fields, so that they now exceed the limits together.
+    return size <= METADATA_LIMITS.maxLeaves;
   }
 
   /** Returns the fragment if it is valid at `version`. Its content can change in the next turn of the event loop. */
@@ -213,27 +177,37 @@ export class AnswerCache {
       : undefined;
   }
 
+  /** Returns the size that a fragment had when it was last read, even if it is outdated; 0 if it is unknown. */
+  lastSizeOf(key: string): number {
+    const fragment = this.#entries.get(this.#storageKeyOf(key));
+    return fragment instanceof Fragment ? fragment.size : 0;
+  }
+
   /**
-   * Stores or refreshes a fragment. `content` was read at `version`, and depends only on data at or below `interests`.
+   * Stores or refreshes a fragment. `part` was read at `version`, and depends only on data at or below `interests`.
    */
-  setFragment(key: string, content: Content, version: Version, interests: readonly string[]): Fragment {
+  setFragment(key: string, part: NewPart, version: Version, interests: readonly string[]): CachedPart {
     const storageKey = this.#storageKeyOf(key);
     const known = this.#entries.get(storageKey);
-    const fragment = known instanceof Fragment ? known : new Fragment(key, version, slotsOfPaths(interests));
+    const { status, contentType, body, length, size, isValue, listing, sources, borrowed = 0 } = part;
+    let fragment = known instanceof Fragment ? known : null;
     // A slow read may finish after a read of a newer version, and must not overwrite the newer content.
-    if (fragment.readAt > version) return fragment;
-    fragment.readAt = version;
-    fragment.isNeeded = true;
-    fill(fragment, content);
-    const { body, length } = content;
-    // V8 takes two bytes for each character of a text that is not Latin-1.
-    const bodyBytes = typeof body === 'string' && body.length !== length ? 2 * body.length : length;
-    this.#entries.set(
-      storageKey,
-      fragment,
-      OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(fragment.slots),
-    );
-    return fragment;
+    if (fragment === null || fragment.readAt <= version) {
+      if (fragment?.isValue !== isValue) {
+        fragment?.clear();
+        fragment = new Fragment(key, { readAt: version, slots: slotsOfPaths(interests), isValue });
+      }
+      fragment.readAt = version;
+      fragment.isNeeded = true;
+      fragment.fill(part);
+      // V8 takes two bytes for each character of a text that is not Latin-1.
+      const bodyBytes =
+        typeof body === 'string' && body.length !== length ? 2 * body.length : length - borrowed;
+      const sharingBytes = (listing?.bytes ?? 0) + (sources ? OVERHEAD_BYTES * (1 + sources.length) : 0);
+      const weight = OVERHEAD_BYTES + key.length + bodyBytes + sharingBytes + bytesOf(fragment.slots);
+      this.#entries.set(storageKey, fragment, weight);
+    }
+    return { status, contentType, body, length, size, isValue, listing, fragment };
   }
 
   /** Stores the list of fragments that make up a client's response. The client had `entitlement` at `version`. */
@@ -271,9 +245,9 @@ export class AnswerCache {
     const fragments = cached.fragments instanceof Fragment ? [cached.fragments] : cached.fragments;
     // The last response to a removed host is a 404, which would stay valid forever.
     if (fragments[0]?.status === STATUS_OF.notFound && takeIsIdle(cached)) return false;
-    if (fragments.some(({ status }) => status === EVICTED)) return false;
+    if (fragments.some(({ isEmpty }) => isEmpty)) return false;
     // An outdated fragment stays for one more round of the sweep, in which any reader can refresh it for all clients.
-    for (const fragment of fragments) fragment.isNeeded ||= !this.#isOutdated(fragment);
+    for (const fragment of fragments) if (!this.#isOutdated(fragment)) fragment.markNeeded();
     return true;
   }
 
@@ -292,7 +266,8 @@ export class AnswerCache {
   }
 
   #markAndCheckFragment(fragment: Fragment, version: Version): boolean {
-    return fragment.status !== EVICTED && this.#markAndCheck(fragment, version);
+    fragment.markSourcesUsed();
+    return !fragment.isEmpty && this.#markAndCheck(fragment, version);
   }
 
   /**
@@ -305,15 +280,6 @@ export class AnswerCache {
     if (version <= readAt) return version === readAt;
     return version <= this.#feed.publishedVersion && this.#stamps.lastChange(entry.slots) <= readAt;
   }
-}
-
-const NO_CONTENT: Content = { status: EVICTED, contentType: '', body: '', length: 0 };
-
-function fill(fragment: Fragment, { status, contentType, body, length }: Content): void {
-  fragment.status = status;
-  fragment.contentType = contentType;
-  fragment.body = body;
-  fragment.length = length;
 }
 
 /** Estimates the memory of an array. A single slot or fragment is stored without one. */

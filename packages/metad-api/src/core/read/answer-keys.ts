@@ -1,12 +1,12 @@
-import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Form } from '../http/negotiate.ts';
+import type { Position } from '../render/fields.ts';
 import { formKeyOf } from '../render/render.ts';
-import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
 import type { BootViews } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
-import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from '../view/mapping.ts';
+import type { MappedKey } from '../view/mapping.ts';
+import { describeRules } from '../view/rule-keys.ts';
 import { onlySourceOf } from '../view/scope.ts';
 import type { CacheNotes, EnvelopeNotes } from './cache-notes.ts';
 
@@ -48,8 +48,9 @@ export function answerKey(
 ): string {
   const { path, form } = resource;
   const source = onlySourceOf(entitlement, path);
-  const content = source && entitlement.access && describe(source, entitlement.access);
-  if (content) return JSON.stringify([formKeyOf(form), ...content]);
+  const { access } = entitlement;
+  if (source && access)
+    return JSON.stringify(describe(source.targets, access, [formKeyOf(form), source.below]));
   const boot = bootAt(entitlement, path);
   if (boot === null) return JSON.stringify([entitlement.id, formKeyOf(form), path]);
   const files = bootViews?.decidingFilesOf(path) ?? null;
@@ -58,61 +59,18 @@ export function answerKey(
   return JSON.stringify([origin, formKeyOf(form), path, isEmbedded(resource)]);
 }
 
-/**
- * One top-level field of the response for `/self`, or for a group of mapping keys in it. Each field is cached as a
- * fragment of its own.
- */
-export interface TopLevelField {
-  /** The cache key of the field's fragment. As with `answerKey`, equal keys mean equal content at one version. */
-  readonly key: string;
-  /** The mapping keys that the field shows: a single key, or all keys of a group. */
-  readonly keys: readonly MappedKey[];
-}
-
-export const MAX_TOP_LEVEL_FIELDS = 64;
-
-/**
- * Splits a response into its top-level fields, in their order. Returns null if the response must be read and cached as
- * a whole.
- */
-export function topLevelFieldsOf(
-  { id, access, mapping }: Entitlement,
-  { path, form }: RequestedResource,
-): TopLevelField[] | null {
-  const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
-  if (mapped?.type !== 'group' || access === null) return null;
-  const byName = Map.groupBy(mapped.keys, ({ key }) => key.slice(0, `${key}/`.indexOf('/', 1)));
-  if (byName.size > MAX_TOP_LEVEL_FIELDS) return null;
-  const names = [...byName.keys()].sort(compareUtf8);
-  if (form.format === 'text' && names.some((name, i) => mayComeFirst(name, names[i - 1]))) return null;
-  return names.map((name) => {
-    const keys = byName.get(name) ?? [];
-    const contents = keys.map(({ key, targets }) => [key, describe({ targets, below: ROOT }, access)]);
-    // If there are too many rules to describe, the key contains the entitlement's id, so that only clients with this
-    // entitlement share the fragment.
-    const isUnshareable = contents.some(([, content]) => content === null);
-    return { key: JSON.stringify([formKeyOf(form), isUnshareable ? [id, path, name] : contents]), keys };
-  });
-}
-
-/**
- * Whether lines of the field `name` may sort before lines of the previous field, so that the two can't be joined. The
- * text format sorts whole paths: `/a-b` comes after the value `/a`, but before `/a/x`.
- */
-function mayComeFirst(name: string, before: string | undefined): boolean {
-  return before !== undefined && name.startsWith(before) && name.charAt(before.length) < '/';
-}
-
-/**
- * Returns strings that describe everything that determines the visible content of a source. Returns null if too many
- * rules apply to the source.
- */
-function describe({ targets, below }: MappedSource, access: Access): string[] | null {
-  const texts = [below];
-  for (const target of targets) {
-    const rules = access.describeBelow(target);
-    if (rules === null) return null;
-    texts.push(target, rules);
+/** Returns the cache key of a field that shows these mapping keys. As with `answerKey`, equal keys mean equal content. */
+export function fieldKey(keys: readonly MappedKey[], position: Position, access: Access): string {
+  const texts = [position.key];
+  for (const { key, targets } of keys) {
+    texts.push(key);
+    describe(targets, access, texts);
   }
+  return JSON.stringify(texts);
+}
+
+/** Adds strings to `texts` that describe everything that determines the visible content of these data paths. */
+function describe(targets: readonly string[], access: Access, texts: string[]): string[] {
+  for (const target of targets) texts.push(target, describeRules(access.match(target)));
   return texts;
 }

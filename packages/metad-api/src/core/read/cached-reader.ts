@@ -1,54 +1,25 @@
-import { isUtf8 } from 'node:buffer';
 import { isIPv4 } from 'node:net';
 import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
-import { type Answer, answerOf, shareable } from '../http/answer.ts';
+import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
-import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
-import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
-import { NOT_FOUND, type Problem, refuse, tooLarge, unavailable } from '../http/problem.ts';
-import { fileDocument } from '../render/document.ts';
+import { NO_STORE } from '../http/headers.ts';
+import { unavailable } from '../http/problem.ts';
 import { errorAnswer } from '../render/error-answer.ts';
-import { problemAnswer, renderDocument, renderFields } from '../render/render.ts';
+import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
-import type { Steps } from '../steps.ts';
-import type { BootFileReader, BootViews } from '../view/boot-views.ts';
+import type { BootFileReader } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
-import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import { SELF } from '../view/mapping.ts';
-import { readGroup, readMetadata } from '../view/metadata-read.ts';
-import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { AnswerAssembler } from './answer-assembler.ts';
-import { AnswerCache, type CachedAnswer, type Content, Fragment } from './answer-cache.ts';
-import {
-  answerKey,
-  isEmbedded,
-  MAX_TOP_LEVEL_FIELDS,
-  type MetadataQuery,
-  type TopLevelField,
-  topLevelFieldsOf,
-} from './answer-keys.ts';
+import { AnswerCache, type CachedAnswer } from './answer-cache.ts';
+import type { MetadataQuery } from './answer-keys.ts';
 import { ChangeStamps } from './change-stamps.ts';
-import type { ReadScheduler, ScheduledRead, TreeReadOutcome } from './read-scheduler.ts';
-
-const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
-const TOO_LARGE: Problem = {
-  ...tooLarge(
-    `the response exceeds ${METADATA_LIMITS.maxLeaves} values or ${METADATA_LIMITS.maxBytes / 1024 / 1024} MiB; read the paths below this one`,
-  ),
-  headers: CACHE_HEADERS,
-};
-
-/**
- * The limits of one `TopLevelField` of a response. These fields are read and cached separately, so each gets an equal
- * share of the limits. Any combination of them is then within the limits of one response.
- */
-const FIELD_LIMITS: ReadLimits = {
-  maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_TOP_LEVEL_FIELDS),
-  maxBytes: METADATA_LIMITS.maxBytes / MAX_TOP_LEVEL_FIELDS,
-};
+import { Fragment } from './fragment.ts';
+import type { ReadScheduler, ScheduledRead } from './read-scheduler.ts';
+import { bootFileAnswer, MISSING, UncachedRead } from './uncached-read.ts';
 
 /**
  * The number of calls that `prepare` skips after it has encountered a large response. Such an attempt wastes
@@ -267,155 +238,6 @@ export class CachedReader {
   }
 }
 
-/**
- * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8
- * creates a prototype for each object literal with a generator.
- */
-class UncachedRead implements ScheduledRead {
-  readonly key: string;
-  readonly form: Form;
-  readonly known: Answer | undefined;
-  readonly question: MetadataQuery;
-  readonly view: StateView;
-  readonly version: Version;
-  readonly entitlement: Entitlement;
-  /**
-   * The cache when the read began. If the whole state is replaced in the meantime, the results go into a cache that
-   * nobody reads.
-   */
-  readonly cache: AnswerCache;
-  readonly bootViews: BootViews | null;
-  readonly readBootFile: BootFileReader | undefined;
-  readonly #assembler: AnswerAssembler;
-  /** The response, if it was joined from fields. `readFields` has already cached it. */
-  #joined: Answer | null = null;
-
-  constructor(
-    question: MetadataQuery,
-    parts: Pick<UncachedRead, 'view' | 'version' | 'entitlement' | 'cache' | 'bootViews' | 'readBootFile'> & {
-      assembler: AnswerAssembler;
-    },
-  ) {
-    this.question = question;
-    this.form = question.form;
-    this.view = parts.view;
-    this.version = parts.version;
-    this.entitlement = parts.entitlement;
-    this.cache = parts.cache;
-    this.bootViews = parts.bootViews;
-    this.readBootFile = parts.readBootFile;
-    this.#assembler = parts.assembler;
-    this.key = answerKey(this.entitlement, question, this.bootViews);
-    const fragment = this.cache.fragment(this.key, this.version);
-    if (fragment !== undefined) cacheAnswer(this, fragment);
-    this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
-  }
-
-  *read(): Steps<TreeReadOutcome> {
-    const fields = topLevelFieldsOf(this.entitlement, this.question);
-    const contents = fields && (yield* readFields(this, fields));
-    if (contents === null) return yield* readWhole(this);
-    this.#joined = this.#assembler.joined(contents, this.form, this.version);
-    return { type: 'made', answer: this.#joined };
-  }
-
-  keep(made: Answer): Answer {
-    if (made === this.#joined) return made;
-    const { key, version, entitlement, question } = this;
-    const content = { ...made, body: shareable(made) };
-    cacheAnswer(
-      this,
-      this.cache.setFragment(key, content, version, scopeOf(entitlement, question.path).interests),
-    );
-    return this.#assembler.whole(content, this.form, version);
-  }
-}
-
 function noteAccess({ response, path }: MetadataQuery, entitlement: Entitlement): void {
   if (response?.hasEnvelope) response.access = guestAccessOf(entitlement, path);
-}
-
-function cacheAnswer(
-  { question, entitlement, version, cache }: UncachedRead,
-  fragments: CachedAnswer['fragments'],
-): void {
-  const { client } = question;
-  if (client !== null) cache.setAnswer(question, fragments, { client, entitlement, version });
-}
-
-/** Returns the content of each field, and reads only the fields that are not cached. Null if a field is too large. */
-function* readFields(read: UncachedRead, fields: readonly TopLevelField[]): Steps<Content[] | null> {
-  const { question, view, version, entitlement, cache } = read;
-  const fragments = new Array<Fragment>(fields.length);
-  const contents: Content[] = [];
-  let steps = 0;
-  for (const [i, { key, keys }] of fields.entries()) {
-    const known = cache.fragment(key, version);
-    if (known !== undefined) {
-      fragments[i] = known;
-      contents.push({
-        status: known.status,
-        contentType: known.contentType,
-        body: known.body,
-        length: known.length,
-      });
-      continue;
-    }
-    const reader = new LeafReader(view, FIELD_LIMITS);
-    const tree = yield* readGroup(reader, entitlement, { keys, as: '' });
-    if (reader.isOverLimit) return null;
-    const content = yield* contentOf(renderFields(tree, question.form), question.form);
-    const interests: string[] = [];
-    for (const { targets } of keys)
-      for (const target of targets) interests.push(...(entitlement.access?.searchPaths(target) ?? []));
-    fragments[i] = cache.setFragment(key, content, version, interests);
-    contents.push(content);
-    // Each reader measures only its own field. Add up their fractions of steps, so that many small fields also yield.
-    steps += reader.steps % 1;
-    if (steps < 1) continue;
-    steps = 0;
-    yield;
-  }
-  cacheAnswer(read, fragments);
-  return contents;
-}
-
-function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
-  let body: string | null = null;
-  for (const piece of pieces) {
-    if (body !== null) yield;
-    body = (body ?? '') + piece;
-  }
-  const made = answerOf({ form, body: body ?? '', version: null });
-  return { ...made, body: shareable(made) };
-}
-
-function* readWhole(read: UncachedRead): Steps<TreeReadOutcome> {
-  const { question, view, version, entitlement, bootViews } = read;
-  const { path } = question;
-  const boot = bootAt(entitlement, path);
-  if (boot !== null) {
-    const bytes = read.readBootFile?.(view.registry(), boot, path) ?? null;
-    if (bytes === null) return refuse(MISSING);
-    const headers = tagHeaders(version, question.form.format);
-    return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
-  }
-  const reader = new LeafReader(view, METADATA_LIMITS);
-  const found = yield* readMetadata(reader, entitlement, path, bootViews);
-  if (reader.isOverLimit) return refuse(TOO_LARGE);
-  return found.type === 'missing' ? refuse(MISSING) : found;
-}
-
-/** A boot file is sent as it is, whatever format the client accepts. */
-function bootFileAnswer(
-  bytes: Buffer,
-  question: MetadataQuery,
-  { version, headers }: { readonly version: Version; readonly headers: Readonly<Record<string, string>> },
-): Answer {
-  const { form } = question;
-  const parts = { form, version, headers };
-  if (isEmbedded(question)) return answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) });
-  const isText = isUtf8(bytes);
-  const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';
-  return { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType };
 }

@@ -34,15 +34,16 @@ export class FairQueue {
     });
   }
 
-  /** Admits the next request, if there is one. */
-  next(): void {
+  /** Admits the next request. Returns false if there is none. */
+  next(): boolean {
     const [first] = this.#byClient;
-    if (first === undefined) return;
+    if (first === undefined) return false;
     const [share, requests] = first;
     this.#byClient.delete(share);
     this.#byClient.set(share, requests);
     const [admit] = requests;
     admit?.();
+    return true;
   }
 
   #remove(share: Share, admit: Admit): void {

@@ -1,17 +1,17 @@
-import type { StateSource, StateView, Version } from '@metad/kv-store';
+import type { StateView, Version } from '@metad/kv-store';
 import { type Answer, answerOf, type Body } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
-import { Budget } from '../http/budget.ts';
+import type { Budget } from '../http/budget.ts';
 import { tagHeaders } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import type { Refused } from '../http/problem.ts';
+import { buildBody } from '../render/body-builder.ts';
 import type { ReadResult } from '../render/read-result.ts';
 import { problemAnswer, renderResult } from '../render/render.ts';
-import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
+import { finishWithin, MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { Clock } from '../wait/deadlines.ts';
-import { FairQueue } from './fair-queue.ts';
-import { LongAnswer, LongAnswers } from './long-answers.ts';
+import type { JobAt, ReadParts, SharedReads } from './long-read.ts';
+import { LongReads } from './long-reads.ts';
 
 /** The result of a read: data to render, a complete response, or a problem. */
 export type TreeReadOutcome =
@@ -30,7 +30,7 @@ export interface ScheduledRead {
   /** The response, if it is cached. */
   readonly known?: Answer | undefined;
   /** Reads from the view for which this `ScheduledRead` was created. */
-  read(): Steps<TreeReadOutcome>;
+  read(shared: SharedReads): Steps<TreeReadOutcome>;
   /** Called after the read. Returns a response to send instead of the data, such as 304; null to send the data. */
   unchanged?(): Answer | null;
   /** Called with a new response, for example to cache it. Returns the response to send. */
@@ -40,39 +40,39 @@ export interface ScheduledRead {
 /** Creates the `ScheduledRead` for a view of the state. It is called again if the read restarts as a large response. */
 type Ask = (view: StateView, version: Version) => ScheduledRead;
 
-/** Maximum number of requests in the queue for large responses. Each costs no more than its connection. */
-const MAX_QUEUED = 4096;
-
 /**
  * Runs reads of the state. Each response shows a single version, and none blocks the event loop for long.
  *
- * Both APIs use this class. Each read begins as a small one. If it needs more than `MAX_STEPS_AT_ONCE`, it is abandoned
- * and restarts as a `LongAnswer`. A `LongAnswer` reads through a cursor, a transaction that stays open over many turns
- * of the event loop. When too many large responses are running, further requests wait in a `FairQueue`.
+ * Both APIs use this class. Each read begins as a small one. If it needs more than `MAX_STEPS_AT_ONCE`, or a large part
+ * that is already being read, it is abandoned and restarts in a `LongRead`.
  */
 export class ReadScheduler {
-  readonly #state: StateSource;
   readonly #feed: ChangeFeed;
-  readonly #longAnswers: LongAnswers;
-  /** Limits the queue for large responses. */
-  readonly budget = new Budget({ things: 'queued requests for large responses', limit: MAX_QUEUED });
-  readonly #queue = new FairQueue(this.budget);
+  readonly #longReads: LongReads;
 
-  constructor(parts: { readonly state: StateSource; readonly feed: ChangeFeed; readonly clock: Clock }) {
-    this.#state = parts.state;
+  constructor(parts: ReadParts) {
     this.#feed = parts.feed;
-    this.#longAnswers = new LongAnswers(parts.clock, () => this.#queue.next());
-    parts.feed.listen((changes) => {
-      if (changes.some((change) => change.type === 'reset')) this.#longAnswers.forget();
-    });
+    this.#longReads = new LongReads(parts);
+  }
+
+  /** Limits the queue for large responses. */
+  get budget(): Budget {
+    return this.#longReads.budget;
   }
 
   /** Returns the response synchronously unless it is large. `form` is the format for errors. */
   run(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
     const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
-    if (first !== null && !(first instanceof LongAnswer)) return first;
-    if (first === null && this.#longAnswers.isFull) return this.#answerQueued(ask, form, requester);
-    return this.#outcomeOf(first ?? this.#begin(ask), form, requester);
+    if (!(first instanceof Attempt)) return first;
+    const jobAt: JobAt = (view, version, shared) => {
+      const question = ask(view, version);
+      return { key: question.key, steps: longAnswer(question, shared) };
+    };
+    return this.#longReads
+      .join(first.keys, jobAt, requester)
+      .then((outcome) =>
+        outcome.type === 'ok' ? outcome.value : problemAnswer(outcome.problem, form, this.#feed.version),
+      );
   }
 
   /**
@@ -80,28 +80,18 @@ export class ReadScheduler {
    * response.
    */
   tryAtOnce(ask: Ask): boolean {
-    return this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) !== null;
+    return !(this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) instanceof Attempt);
   }
 
-  async #answerQueued(ask: Ask, form: Form, requester: Requester): Promise<Answer> {
-    const turn = await this.#queue.join(requester);
-    if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);
-    // By now another request may have built the same response, or may be building it.
-    const answer = this.run(ask, form, requester);
-    if (!this.#longAnswers.isFull) this.#queue.next();
-    return answer;
-  }
-
-  /**
-   * Returns a small response, or the large response with the same key if one is in progress. Null if a large response
-   * must begin.
-   */
-  #answerAtOnce(view: StateView, version: Version, ask: Ask): Answer | LongAnswer | null {
+  /** Returns a small response, or the attempt that was abandoned. */
+  #answerAtOnce(view: StateView, version: Version, ask: Ask): Answer | Attempt {
     const question = ask(view, version);
     if (question.known !== undefined) return question.known;
-    const running = this.#longAnswers.find(version, question.key);
-    const result = running === null ? finishWithin(question.read(), MAX_STEPS_AT_ONCE) : null;
-    if (result === null) return question.unchanged?.() ?? running;
+    const attempt = new Attempt(this.#longReads, question.key);
+    const result = this.#longReads.has(question.key)
+      ? null
+      : finishWithin(question.read(attempt), MAX_STEPS_AT_ONCE);
+    if (result === null) return question.unchanged?.() ?? attempt;
     if (result.type === 'made' || result.type === 'problem')
       return kept(finishedAnswerOf(result, question), question);
     const unchanged = question.unchanged?.() ?? null;
@@ -109,43 +99,38 @@ export class ReadScheduler {
       unchanged ?? kept(answerShowing([...renderResult(result, question.form)].join(''), question), question)
     );
   }
+}
 
-  #begin(ask: Ask): LongAnswer {
-    const cursor = this.#state.openCursor();
-    try {
-      return cursor.read((view) => {
-        const version = view.version();
-        this.#feed.noteVersion(version);
-        const question = ask(view, version);
-        const close = (): void => cursor.close();
-        const steps = longAnswer(question, close);
-        const { key } = question;
-        return this.#longAnswers.begin({ version, key, steps, run: (step) => cursor.read(step), close });
-      });
-    } catch (error) {
-      cursor.close();
-      throw error;
-    }
+/** The attempt to build a response within one turn of the event loop. */
+class Attempt implements SharedReads {
+  /** The key of the response, followed by the key of the large part that the attempt could not finish. */
+  readonly keys: string[];
+  readonly #longReads: LongReads;
+
+  constructor(longReads: LongReads, key: string) {
+    this.#longReads = longReads;
+    this.keys = [key];
   }
 
-  async #outcomeOf(long: LongAnswer, form: Form, requester: Requester): Promise<Answer> {
-    const outcome = await long.join(requester);
-    return outcome.type === 'ok' ? outcome.value : problemAnswer(outcome.problem, form, this.#feed.version);
+  *once<T>(key: string, steps: Steps<T>): Steps<T> {
+    if (this.#longReads.has(key)) {
+      this.keys.push(key);
+      // Use up the attempt's steps, so that the request joins that read.
+      for (;;) yield;
+    }
+    const result = yield* watched(steps, () => this.keys.push(key));
+    this.keys.length = 1;
+    return result;
   }
 }
 
-/** Reads and renders in steps. Calls `close` between the two, because rendering does not need the read transaction. */
-function* longAnswer(question: ScheduledRead, close: () => void): Steps<Answer> {
-  const result = yield* question.read();
-  close();
+function* longAnswer(question: ScheduledRead, shared: SharedReads): Steps<Answer> {
+  if (question.known !== undefined) return question.known;
+  const result = yield* question.read(shared);
   if (result.type === 'made' || result.type === 'problem')
     return kept(finishedAnswerOf(result, question), question);
-  const pieces: Buffer[] = [];
-  for (const piece of renderResult(result, question.form)) {
-    if (piece !== '') pieces.push(Buffer.from(piece));
-    yield;
-  }
-  return kept(answerShowing(pieces, question), question);
+  const body = yield* buildBody(renderResult(result, question.form));
+  return kept(answerShowing(body.finish(), question), question);
 }
 
 function finishedAnswerOf(

@@ -19,10 +19,11 @@ export class JsonWriter implements DocumentWriter {
   #isEmpty = true;
   #text = '';
 
-  constructor({ pretty }: JsonLayout) {
+  /** `depth` is the number of objects around the text that this writer produces. */
+  constructor({ pretty }: JsonLayout, depth = 0) {
     this.#colon = pretty ? ': ' : ':';
     this.#indent = pretty ? '  ' : '';
-    this.#newline = pretty ? '\n' : '';
+    this.#newline = pretty ? `\n${this.#indent.repeat(depth)}` : '';
   }
 
   beginObject(): void {

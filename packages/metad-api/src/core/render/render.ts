@@ -6,7 +6,7 @@ import { compareUtf8 } from '../sort.ts';
 import { StepMeter } from '../steps.ts';
 import { type Document, type DocumentWriter, documentOf, record, writePart } from './document.ts';
 import { JsonWriter, writeJson } from './json-writer.ts';
-import type { ReadResult, Tree } from './read-result.ts';
+import type { ReadResult } from './read-result.ts';
 import { textLines, writeTree } from './tree-writer.ts';
 import { writeYaml, YamlWriter } from './yaml-writer.ts';
 
@@ -30,32 +30,8 @@ export function* renderResult(
   else yield* writeTree(found, writerOf(form));
 }
 
-/**
- * Renders only the top-level fields of a tree, without the braces of JSON, so that they can be cached and joined. See
- * `frameOf`.
- */
-export function renderFields(tree: Tree, form: Form): Generator<string> {
-  return form.format === 'text'
-    ? textLines(tree.leaves)
-    : writeTree(tree, writerOf(form), { hasFrame: false });
-}
-
-/** The ASCII texts that join rendered fields into a document. `empty` is the document without fields. */
-type Frame = Readonly<Record<'start' | 'between' | 'end' | 'empty', string>>;
-
-const FRAMES = {
-  text: { start: '', between: '', end: '', empty: '' },
-  yaml: { start: '', between: '', end: '', empty: '{}\n' },
-  json: { start: '{', between: ',', end: '}', empty: '{}' },
-  prettyJson: { start: '{', between: ',', end: '\n}', empty: '{}' },
-};
-
-export function frameOf({ format, pretty }: Form): Frame {
-  return pretty && format === 'json' ? FRAMES.prettyJson : FRAMES[format];
-}
-
-function writerOf(form: Form): DocumentWriter {
-  return form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form);
+export function writerOf(form: Form, depth = 0): DocumentWriter {
+  return form.format === 'yaml' ? new YamlWriter(depth) : new JsonWriter(form, depth);
 }
 
 /** Renders the response to a successful write. */

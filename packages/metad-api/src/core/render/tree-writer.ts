@@ -34,9 +34,7 @@ export function* writeTree(tree: Tree, writer: DocumentWriter, { hasFrame = true
       objects.moveTo(`${path}/`);
       continue;
     }
-    if (!objects.holds(path)) objects.moveTo(path.slice(0, path.lastIndexOf('/') + 1));
-    writer.name(path.slice(objects.path.length));
-    writer.scalar(value);
+    objects.write(path, value);
     if (meter.shouldYieldAfter(1, path.length + value.length)) yield writer.take();
   }
   objects.moveTo('/');
@@ -52,7 +50,7 @@ function entriesOf({ leaves, emptyTrees }: Tree): readonly Entry[] {
 }
 
 /** Tracks the objects that are open in the output: the root, and one for each name in `path`, which ends with a slash. */
-class ObjectPath {
+export class ObjectPath {
   path = '/';
   readonly #writer: DocumentWriter;
 
@@ -61,9 +59,12 @@ class ObjectPath {
     writer.beginObject();
   }
 
-  /** Whether the innermost object directly contains the leaf. */
-  holds(leaf: string): boolean {
-    return leaf.lastIndexOf('/') === this.path.length - 1 && leaf.startsWith(this.path);
+  /** Writes a leaf into the object that contains it. */
+  write(leaf: string, value: string): void {
+    const start = leaf.lastIndexOf('/') + 1;
+    if (start !== this.path.length || !leaf.startsWith(this.path)) this.moveTo(leaf.slice(0, start));
+    this.#writer.name(leaf.slice(start));
+    this.#writer.scalar(value);
   }
 
   /** Ends and begins objects until `path` is the innermost one. */
@@ -88,7 +89,7 @@ class ObjectPath {
  * order of the leaves, so sorting is cheap. Only one case differs: `/a/b` comes before `/a-b` here, and after it in the
  * database.
  */
-function inNameOrder(entries: readonly Entry[]): Steps<readonly Entry[]> {
+export function inNameOrder<E extends Entry>(entries: readonly E[]): Steps<readonly E[]> {
   return sorted(entries, ([a], [b]) => compareNames(a, b));
 }
 

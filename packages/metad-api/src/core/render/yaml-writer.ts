@@ -17,9 +17,9 @@ export function writeYaml(document: Document): string {
  * another type. It is written by hand because the `yaml` package takes 22 times as long.
  */
 export class YamlWriter implements DocumentWriter {
-  #depth = 0;
+  #depth: number;
   /** The indentation of the fields or items of the innermost open value. */
-  #indent = '';
+  #indent: string;
   /** What was written last: a complete line, a key, or the dash of an array item. */
   #at: 'line' | 'key' | 'dash' = 'line';
   /**
@@ -27,6 +27,12 @@ export class YamlWriter implements DocumentWriter {
    */
   #isEmpty = false;
   #text = '';
+
+  /** `depth` is the number of objects around the text that this writer produces. */
+  constructor(depth = 0) {
+    this.#depth = depth;
+    this.#indent = '  '.repeat(Math.max(depth - 1, 0));
+  }
 
   beginObject(): void {
     this.#begin();

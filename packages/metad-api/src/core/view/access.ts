@@ -17,7 +17,7 @@ export interface MatchedRule {
 
 export const BY_PROFILE = -1;
 
-interface RuleNode {
+export interface RuleNode {
   /** Empty for the root and for a wildcard. */
   readonly name: string;
   /**
@@ -27,18 +27,23 @@ interface RuleNode {
   exact: readonly RuleNode[] | Map<string, RuleNode>;
   wildcard: RuleNode | null;
   rule: MatchedRule | null;
+  /** The modes of the rules below this node, as a set of the bits `ALLOWING` and `FORBIDDING`. */
+  modesBelow: number;
 }
+
+const ALLOWING = 1;
+const FORBIDDING = 2;
 
 const NO_NODES: readonly RuleNode[] = [];
 /** With more exact children than this, a `RuleNode` keeps them in a Map. */
 const MAX_LISTED_CHILDREN = 8;
 
-/** If `searchPaths` finds more paths than this, it returns the requested path instead. */
-const MAX_SEARCH_PATHS = 32;
-/** Wildcards at several levels have more combinations than there are rules. The search gives up after this many. */
-const MAX_VISITED = 1000;
-/** Limits the number of tokens ("words") in the result of `describeBelow`. Each name in a rule takes three tokens. */
-const MAX_WORDS = 200;
+/**
+ * Wildcards at several levels have more combinations than there are rules. So a search for readable branches gives up
+ * after this many visits, plus `VISITS_PER_NAME` for each name in a rule.
+ */
+const MIN_VISITED = 1000;
+const VISITS_PER_NAME = 8;
 
 /**
  * The access rules of one client, compiled into a tree of names.
@@ -52,6 +57,8 @@ export class Access {
   /** Allows the data of profiles. Every matching rule takes precedence over this fallback. */
   #fallback: RuleNode | null = null;
   #allowsAnything = false;
+  /** The number of branches that a search may visit. */
+  #maxVisited = MIN_VISITED;
 
   /** Compiles a rule list. A segment `*` matches exactly one name. `profilePaths` are allowed where no rule matches. */
   static ofRules(rules: readonly AccessRule[], profilePaths: readonly string[] = []): Access {
@@ -84,12 +91,26 @@ export class Access {
     return this.decidingRule(path)?.allows ?? false;
   }
 
+  /** Returns a function like `allows` that is faster for sorted leaves, because it matches each parent only once. */
+  leafFilter(): (leaf: string) => boolean {
+    let parent = ROOT;
+    let match = this.match(ROOT);
+    return (leaf) => {
+      const start = leaf.lastIndexOf('/') + 1;
+      if (start !== parent.length || !leaf.startsWith(parent)) {
+        parent = leaf.slice(0, start);
+        match = this.match(parent.slice(0, -1) || ROOT);
+      }
+      return matchBelow(match, leaf.slice(start)).rule?.allows ?? false;
+    };
+  }
+
   /**
    * Returns the rule that applies to a canonical path. Returns null if no rule matches, in which case the path is
    * forbidden.
    */
   decidingRule(path: string): MatchedRule | null {
-    return this.#match(path).rule;
+    return this.match(path).rule;
   }
 
   /**
@@ -97,18 +118,7 @@ export class Access {
    * decide.
    */
   allowsAllBelow(path: string): boolean | null {
-    const { nodes, rule } = this.#match(path);
-    return nodes.every(hasNoChildren) ? (rule?.allows ?? false) : null;
-  }
-
-  /**
-   * Describes the rules at and below `path` as a text, for cache keys. Clients with equal texts may read the same
-   * leaves there. Returns null if too many rules apply.
-   */
-  describeBelow(path: string): string | null {
-    const { nodes, rule } = this.#match(path);
-    const words = [rule?.allows ? '+' : '-'];
-    return nodes.every((node) => hasNoChildren(node) || describe(node, words)) ? words.join('') : null;
+    return commonModeOf(this.match(path));
   }
 
   /**
@@ -117,9 +127,9 @@ export class Access {
    * forbidden. Then the data are not read at all, and the response time does not show whether they exist.
    */
   searchPaths(path: string): readonly string[] {
-    const match = this.#match(path);
+    const match = this.match(path);
     if (match.rule?.allows) return [path];
-    const search = new PathSearch();
+    const search = new PathSearch(this.#maxVisited);
     search.collect(match, path);
     return search.hasGivenUp ? [path] : search.found;
   }
@@ -127,14 +137,17 @@ export class Access {
   /** The highest path, at or above `path`, below which everything is forbidden; null if there is none. */
   closedBranch(path: string): string | null {
     let ancestor = ROOT;
+    let match = this.match(ROOT);
     for (const segment of segmentsOf(path)) {
       ancestor = joinPath(ancestor, `/${segment}`);
-      if (this.searchPaths(ancestor).length === 0) return ancestor;
+      match = matchBelow(match, segment);
+      if (!new PathSearch(this.#maxVisited).allowsSomething(match)) return ancestor;
     }
     return null;
   }
 
-  #match(path: string): Match {
+  /** Returns the rules that matter at a canonical path. */
+  match(path: string): Match {
     const nodes = this.#fallback === null ? [this.#root] : [this.#root, this.#fallback];
     let match: Match = { nodes, rule: this.#root.rule };
     for (const segment of segmentsOf(path)) match = matchBelow(match, segment);
@@ -144,6 +157,8 @@ export class Access {
   #add(rule: MatchedRule, wildcard: string | null, root = this.#root): void {
     let node = root;
     for (const segment of segmentsOf(rule.path)) {
+      node.modesBelow |= rule.allows ? ALLOWING : FORBIDDING;
+      this.#maxVisited += VISITS_PER_NAME;
       if (segment === wildcard) {
         node.wildcard ??= createNode();
         node = node.wildcard;
@@ -179,21 +194,7 @@ export function overruledPart(rules: {
 }
 
 function createNode(name = ''): RuleNode {
-  return { name, exact: NO_NODES, wildcard: null, rule: null };
-}
-
-function hasNoChildren({ exact, wildcard }: RuleNode): boolean {
-  return exact === NO_NODES && wildcard === null;
-}
-
-/** Adds the node and its descendants to `words`. Returns false if `words` exceeds `MAX_WORDS`. */
-function describe({ exact, wildcard, rule }: RuleNode, words: string[]): boolean {
-  words.push(rule === null ? '(' : rule.allows ? '(+' : '(-');
-  for (const child of exact.values()) {
-    if (words.push(JSON.stringify(child.name)) > MAX_WORDS || !describe(child, words)) return false;
-  }
-  if (wildcard !== null && !describe(wildcard, words)) return false;
-  return words.push(')') <= MAX_WORDS;
+  return { name, exact: NO_NODES, wildcard: null, rule: null, modesBelow: 0 };
 }
 
 function findChild({ exact }: RuleNode, name: string): RuleNode | undefined {
@@ -211,15 +212,23 @@ function addChild(node: RuleNode, name: string): RuleNode {
 }
 
 /** The rules that matter at one path. */
-interface Match {
+export interface Match {
   /** The nodes that match the path, highest precedence first. Their children may apply to paths below it. */
   readonly nodes: readonly RuleNode[];
   /** The rule that applies to the path itself; null if no rule matches. */
   readonly rule: MatchedRule | null;
 }
 
+/** See `Access.allowsAllBelow`. */
+export function commonModeOf({ nodes, rule }: Match): boolean | null {
+  const allows = rule?.allows ?? false;
+  const opposite = allows ? FORBIDDING : ALLOWING;
+  for (const { modesBelow } of nodes) if ((modesBelow & opposite) !== 0) return null;
+  return allows;
+}
+
 /** Matches a child of the path. `name` is null for any name that no rule mentions. */
-function matchBelow({ nodes, rule }: Match, name: string | null): Match {
+export function matchBelow({ nodes, rule }: Match, name: string | null): Match {
   const below: RuleNode[] = [];
   for (const parent of nodes) {
     for (const node of [name === null ? undefined : findChild(parent, name), parent.wildcard]) {
@@ -235,11 +244,14 @@ function matchBelow({ nodes, rule }: Match, name: string | null): Match {
 /** Searches the rules below a path for branches with readable leaves. */
 class PathSearch {
   readonly found: string[] = [];
-  #visited = 0;
+  #visitsLeft: number;
 
-  /** Whether the search has exceeded one of its limits. */
+  constructor(maxVisited: number) {
+    this.#visitsLeft = maxVisited;
+  }
+
   get hasGivenUp(): boolean {
-    return this.found.length > MAX_SEARCH_PATHS || this.#visited > MAX_VISITED;
+    return this.#visitsLeft < 0;
   }
 
   /**
@@ -248,27 +260,28 @@ class PathSearch {
    */
   collect(match: Match, path: string): void {
     if (this.hasGivenUp) return;
-    if (match.rule?.allows || this.#allowsSomething(matchBelow(match, null))) {
+    if (match.rule?.allows || this.allowsSomething(matchBelow(match, null))) {
       this.found.push(path);
       return;
     }
     for (const name of namesBelow(match)) this.collect(matchBelow(match, name), joinPath(path, `/${name}`));
   }
 
-  #allowsSomething(match: Match): boolean {
-    this.#visited += 1;
+  /** Whether a leaf at or below the matched path may be readable. */
+  allowsSomething(match: Match): boolean {
+    this.#visitsLeft -= 1;
     if (match.rule?.allows || this.hasGivenUp) return true;
-    if (match.nodes.length === 0) return false;
-    if (this.#allowsSomething(matchBelow(match, null))) return true;
+    if (commonModeOf(match) === false) return false;
+    if (this.allowsSomething(matchBelow(match, null))) return true;
     for (const name of namesBelow(match)) {
-      if (this.#allowsSomething(matchBelow(match, name))) return true;
+      if (this.allowsSomething(matchBelow(match, name))) return true;
     }
     return false;
   }
 }
 
 /** The names of children that rules mention. */
-function namesBelow({ nodes }: Match): Iterable<string> {
+export function namesBelow({ nodes }: Match): Iterable<string> {
   const [first] = nodes;
   if (nodes.length < 2) return first === undefined ? [] : namesIn(first);
   return new Set(nodes.flatMap((node) => [...namesIn(node)]));

@@ -3,10 +3,10 @@ import { compareUtf8, sorted } from '../sort.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { LeafReader } from './leaf-reader.ts';
-import { readableLeaves } from './readable-leaves.ts';
+import { nameBelow, readableLeaves } from './readable-leaves.ts';
 
 /** What one layer has at a path, after the rules. A list is a branch with exactly the keys 0 to n-1. */
-type Shape = 'missing' | 'value' | 'list' | 'branch';
+export type Shape = 'missing' | 'value' | 'list' | 'branch';
 
 /** How the layers combine at one path. Both numbers are indexes of layers. */
 export interface Overlay {
@@ -88,14 +88,14 @@ export class Layers {
     const { first: from = 0, winner: to = this.#targets.length } = above ?? {};
     const shapes: Shape[] = [];
     for (const [i, target] of this.#targets.entries()) {
-      shapes.push(i < from || i > to ? 'missing' : yield* this.#shapeAt(joinPath(target, path)));
+      shapes.push(i < from || i > to ? 'missing' : yield* this.shapeAt(joinPath(target, path)));
     }
     const { first, winner } = overlayOf(shapes);
     return { first: Math.max(first, from), winner };
   }
 
   /** Finds the shape of the data at a path. The first leaf usually shows that a branch is not a list. */
-  *#shapeAt(path: string): Steps<Shape> {
+  *shapeAt(path: string): Steps<Shape> {
     const first = yield* this.#findName(path, () => true);
     if (first === null) return 'missing';
     if (first === '') return 'value';
@@ -113,7 +113,7 @@ export class Layers {
   *#findName(path: string, matches: (name: string) => boolean): Steps<string | null> {
     let found: string | null = null;
     const until = (leaf: string): boolean => {
-      const name = nameBelow(leaf, path === ROOT ? '' : path);
+      const name = nameBelow(leaf, path);
       if (found === null && matches(name)) found = name;
       return found !== null;
     };
@@ -193,9 +193,4 @@ class ListDetector {
     if (this.#hasOthers || this.#highest >= this.#indexes.size) return 'branch';
     return this.#indexes.size === 0 ? 'missing' : 'list';
   }
-}
-
-function nameBelow(leaf: string, path: string): string {
-  const end = leaf.indexOf('/', path.length + 1);
-  return leaf.slice(path.length + 1, end < 0 ? undefined : end);
 }

@@ -1,5 +1,5 @@
 import { isAtOrBelow, type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
-import { MAX_STEP_CHARACTERS, QUERY_COST, StepMeter, type Steps } from '../steps.ts';
+import { MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../steps.ts';
 
 /** The maximum size of one response, or of one page of it. */
 export interface ReadLimits {
@@ -42,8 +42,9 @@ interface Source {
 const MAX_PAGE_LEAVES = 64;
 /** The first query is small, because the size of the values is still unknown. A value may be as large as 1 MiB. */
 const FIRST_PAGE_LEAVES = 16;
+const PAGE_GROWTH = 4;
 
-const LAST_CHARACTER = '\u{10ffff}';
+export const LAST_CHARACTER = '\u{10ffff}';
 
 /** Reads the leaves of one response from one view, in steps. The limits apply to all `read` calls together. */
 export class LeafReader {
@@ -72,6 +73,20 @@ export class LeafReader {
     return this.#meter.steps;
   }
 
+  /** The cost of the current step, expressed as a number of leaves. */
+  get cost(): number {
+    return (this.#meter.steps % 1) * MAX_STEP_LEAVES;
+  }
+
+  /**
+   * The values so far, as one number: their count, or their size if that uses more of `METADATA_LIMITS`. Values whose
+   * sizes add up to at most `METADATA_LIMITS.maxLeaves` fit into one response.
+   */
+  get size(): number {
+    const { maxLeaves, maxBytes } = METADATA_LIMITS;
+    return Math.max(this.#leaves, Math.ceil((this.#bytes * maxLeaves) / maxBytes));
+  }
+
   /** Returns the selected leaves at or below a path, sorted by path. */
   *read({ tree, path, as, takes, closedBranch, until, after: first = null }: Source): Steps<Leaf[]> {
     const taken: Leaf[] = [];
@@ -98,8 +113,8 @@ export class LeafReader {
       const skippedBranch = takes === null || takes(last) ? null : closedBranch?.(last);
       // Continue after everything below `skippedBranch`. If it is a leaf, nothing is below it, but `a-b` still follows `a`.
       after = skippedBranch == null || skippedBranch === last ? last : `${skippedBranch}/${LAST_CHARACTER}`;
-      // The next query should fill about one step.
-      limit = pageLimit(characters / page.length);
+      // The next query should fill at most one step. A search often ends within the next few leaves.
+      limit = Math.min(pageLimit(characters / page.length), PAGE_GROWTH * limit);
     }
     return taken;
   }

@@ -79,6 +79,11 @@ export function findMapped(mapping: Mapping | null, below: string): MappedPath {
   return keys.length > 0 ? { type: 'group', keys } : { type: 'unmapped' };
 }
 
+/** Groups mapping keys by their first name. */
+export function keysByName(keys: readonly MappedKey[]): Map<string, MappedKey[]> {
+  return Map.groupBy(keys, ({ key }) => key.slice(1, `${key}/`.indexOf('/', 1)));
+}
+
 /** Makes a canonical path at or below `/self` relative to `/self`, as `findMapped` takes it. */
 export function belowSelf(path: string): string {
   return path === SELF ? ROOT : path.slice(SELF.length);

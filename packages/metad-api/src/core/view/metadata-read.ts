@@ -9,7 +9,7 @@ import type { Entitlement } from './entitlements.ts';
 import { Layers } from './layers.ts';
 import type { LeafReader } from './leaf-reader.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from './mapping.ts';
-import { concatenated, type DataSource, readableLeaves } from './readable-leaves.ts';
+import { concatenated, DATA_AT_SELF, type DataSource, readableLeaves } from './readable-leaves.ts';
 
 /**
  * Reads what a client sees at a canonical path of the metadata API. It does not read boot files: see `bootAt`.
@@ -75,7 +75,10 @@ function* readRoot(reader: LeafReader, entitlement: Entitlement): Steps<ReadResu
       emptyTrees: [],
     };
   }
-  const data = yield* readableLeaves(reader, entitlement.access, { ...source, except: SELF });
+  const data = yield* readableLeaves(reader, entitlement.access, {
+    ...source,
+    except: DATA_AT_SELF,
+  });
   const isEmpty = self.leaves.length + self.emptyTrees.length === 0;
   return {
     type: 'tree',
@@ -111,7 +114,7 @@ function* readSelf(
     case 'key':
       return resultOfLeaves(yield* readMapped(reader, entitlement.access, mapped, as), as);
     case 'group':
-      return yield* readGroup(reader, entitlement, { keys: mapped.keys, as });
+      return yield* readGroup(reader, entitlement.access, { keys: mapped.keys, as });
   }
 }
 
@@ -121,7 +124,7 @@ function* readSelf(
  */
 export function* readGroup(
   reader: LeafReader,
-  { access }: Entitlement,
+  access: Access | null,
   { keys, as }: { readonly keys: readonly MappedKey[]; readonly as: string },
 ): Steps<Tree> {
   const parts: (readonly Leaf[])[] = [];

@@ -1,16 +1,25 @@
-import { isAtOrBelow, type Leaf, ROOT } from '@metad/kv-store';
+import { joinPath, type Leaf, ROOT } from '@metad/kv-store';
 import { compareUtf8 } from '../sort.ts';
 import type { Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { LeafReader } from './leaf-reader.ts';
+import { SELF } from './mapping.ts';
+
+interface Children {
+  readonly parent: string;
+  readonly names: ReadonlySet<string>;
+}
+
+/** The data that a client with a mapping can't read by their own path. */
+export const DATA_AT_SELF: Children = { parent: ROOT, names: new Set([SELF.slice(1)]) };
 
 /** A branch of the data tree. */
 export interface DataSource {
   readonly path: string;
   /** Replaces `path` at the start of each leaf path in the response. */
   readonly as: string;
-  /** Everything at or below this path is left out. */
-  readonly except?: string;
+  /** Children of a branch that are left out, with everything below them. */
+  readonly except?: Children;
   /** Makes the read a search, which returns no leaves. It ends at the first readable leaf for which this is true. */
   readonly until?: (path: string) => boolean;
 }
@@ -23,15 +32,15 @@ export function* readableLeaves(
 ): Steps<readonly Leaf[]> {
   if (access === null) return [];
   const parts: Leaf[][] = [];
+  const isLeftOut = (leaf: string): boolean => except?.names.has(nameBelow(leaf, except.parent)) === true;
   for (const searched of access.searchPaths(path)) {
-    const allowsAll = access.allowsAllBelow(searched) === true;
+    const allows = access.allowsAllBelow(searched) === true ? null : access.leafFilter();
     const takes =
-      allowsAll && except === undefined
-        ? null
-        : (leaf: string) =>
-            (allowsAll || access.allows(leaf)) && (except === undefined || !isAtOrBelow(leaf, except));
+      except === undefined ? allows : (leaf: string) => !isLeftOut(leaf) && (allows?.(leaf) ?? true);
     const closedBranch = (leaf: string): string | null =>
-      except !== undefined && isAtOrBelow(leaf, except) ? except : access.closedBranch(leaf);
+      except && isLeftOut(leaf)
+        ? joinPath(except.parent, `/${nameBelow(leaf, except.parent)}`)
+        : access.closedBranch(leaf);
     const below = searched === path ? '' : searched.slice(path === ROOT ? 0 : path.length);
     parts.push(
       yield* reader.read({ tree: 'data', path: searched, as: as + below, takes, closedBranch, until }),
@@ -45,4 +54,11 @@ export function concatenated(parts: readonly (readonly Leaf[])[]): readonly Leaf
   if (parts.length < 2) return parts[0] ?? [];
   const nonEmptyParts = parts.filter((part) => part.length > 0);
   return nonEmptyParts.sort(([a], [b]) => compareUtf8(a?.[0] ?? '', b?.[0] ?? '')).flat();
+}
+
+/** Returns the name of the child of `branch` that contains `leaf`. It is empty for `branch` itself. */
+export function nameBelow(leaf: string, branch: string): string {
+  const start = branch === ROOT ? 1 : branch.length + 1;
+  const end = leaf.indexOf('/', start);
+  return leaf.slice(start, end < 0 ? undefined : end);
 }

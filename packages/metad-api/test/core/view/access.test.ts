@@ -125,8 +125,12 @@ describe('results for whole subtrees', () => {
     expect(access.searchPaths('/nodes/8')).toEqual([]);
   });
 
-  test('more than 32 search paths are replaced by the requested path', () => {
-    const rules = Array.from({ length: 100 }, (_, i): AccessRule => ({ path: `/n/${i}`, mode: 1 }));
-    expect(Access.ofRules(rules).searchPaths('/n')).toEqual(['/n']);
+  test('the search scales with the number of rules', () => {
+    const rules = Array.from({ length: 3000 }, (_, i): AccessRule => ({ path: `/n/${i}/x`, mode: 1 }));
+    expect(Access.ofRules(rules).searchPaths('/n')).toEqual(rules.map(({ path }) => path));
+  });
+
+  test('rules that change nothing do not make a branch look mixed', () => {
+    expect(Access.ofTargets(['/hosts', '/hosts/i-7']).allowsAllBelow('/hosts')).toBe(true);
   });
 });

@@ -5,6 +5,7 @@ import type { AccessEffect, ValueList } from '../../../client/dry-runs.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';
 import { LeafReader } from '../../../core/view/leaf-reader.ts';
+import { describeRules } from '../../../core/view/rule-keys.ts';
 import { entitlementOfGrant } from '../readers/candidates.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter, GrantSource } from './access-state.ts';
@@ -119,9 +120,8 @@ function* findAllowedOnlyBy({ view }: Scan, one: Access, other: Access): Steps<V
     return false;
   };
   for (const path of one.searchPaths(ROOT)) {
-    const rules = one.describeBelow(path);
-    if (other.allowsAllBelow(path) === true || (rules !== null && rules === other.describeBelow(path)))
-      continue;
+    if (other.allowsAllBelow(path) === true) continue;
+    if (describeRules(one.match(path)) === describeRules(other.match(path))) continue;
     yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
   }
   return { count, paths: paths.sort(), exact: checked <= MAX_CHECKED_VALUES };

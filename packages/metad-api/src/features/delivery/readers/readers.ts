@@ -12,8 +12,8 @@ import { BY_PROFILE } from '../../../core/view/access.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';
 import { Layers } from '../../../core/view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../../core/view/leaf-reader.ts';
-import { type MappedKey, relativeTo, SELF } from '../../../core/view/mapping.ts';
-import { readableLeaves } from '../../../core/view/readable-leaves.ts';
+import { type MappedKey, relativeTo } from '../../../core/view/mapping.ts';
+import { DATA_AT_SELF, type DataSource, readableLeaves } from '../../../core/view/readable-leaves.ts';
 import { bootOf } from '../../boot-files/boot-files.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import { Candidates, overlaps, selectionAt } from './candidates.ts';
@@ -139,7 +139,10 @@ function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): St
   const bootFiles = [...new Set(files?.map(({ name }) => name))];
   // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
   // that path.
-  let value = yield* firstLeaf(scan, entitlement, { path, ...(mapping !== null && { except: SELF }) });
+  let value = yield* firstLeaf(scan, entitlement, {
+    path,
+    ...(mapping !== null && { except: DATA_AT_SELF }),
+  });
   const keys: string[] = [];
   for (const key of mapping ?? []) {
     const shown = keys.length < MAX_KEYS ? yield* firstShownBy(scan, entitlement, key, path) : null;
@@ -155,7 +158,7 @@ function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): St
 function* firstLeaf(
   { view, meter }: Scan,
   { access }: Entitlement,
-  source: { readonly path: string; readonly except?: string },
+  source: Pick<DataSource, 'path' | 'except'>,
 ): Steps<string | null> {
   let found: string | null = null;
   const until = (leaf: string): boolean => {

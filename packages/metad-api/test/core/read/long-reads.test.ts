@@ -373,5 +373,5 @@ test('a client that disconnected before its request was handled holds nothing', 
   });
   expect(status).toBe(499);
   await settle();
-  expect(cursors).toMatchObject({ opened: 1, open: 0 });
+  expect(cursors).toMatchObject({ opened: 0, open: 0 });
 });
