@@ -34,6 +34,7 @@ import { COMPARED_RELEASE, measureLastRelease } from './suites/last-release.ts';
 import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
 import { measureOperator } from './suites/operator.ts';
+import { measureOverload, OVERLOAD_SERVERS } from './suites/overload.ts';
 import { measureOverwrites } from './suites/overwrites.mjs';
 import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
@@ -71,6 +72,7 @@ const SUITES = {
   merge: measureMergedProfiles,
   waits: measureWaits,
   'app-cluster': measureAppCluster,
+  overload: measureOverload,
   tree: measureTree,
   large: measureLargeValues,
   operator: measureOperator,
@@ -96,7 +98,15 @@ const SUITES = {
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
-const WITH_CASES = ['app-cluster', 'slow-node', 'slow-links', 'slow-all', 'sites', 'release-cluster'];
+const WITH_CASES = [
+  'app-cluster',
+  'overload',
+  'slow-node',
+  'slow-links',
+  'slow-all',
+  'sites',
+  'release-cluster',
+];
 
 const USAGE = `usage: npm run bench -- [suite …] [options]
 
@@ -125,6 +135,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   waits       10,000 waiting requests, compared with a node:http server
   app-cluster  the CPU time of one change while all members of an application wait for the list of all members, compared
               with a minimal node:http server, and with yunify-metad (if it is on the PATH)
+  overload    more expensive reads than a node can serve: the rate of timely responses, compared with the node's best
+              rate, and the latency of a boot file and of /current, compared with an idle node
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release 0.4.0
@@ -165,7 +177,7 @@ options
   --only TEXT  run only the cases whose names contain TEXT; for ${WITH_CASES.join(', ')}
   --members N,…     the cluster sizes for app-cluster (default: 200, and also 20 and 1000 for the case json)
   --servers NAME,…  the servers for app-cluster, from ${SERVER_NAMES.join(', ')} (default: all that are installed,
-               except ${COMPARED_RELEASE})
+               except ${COMPARED_RELEASE}), or for overload, from ${OVERLOAD_SERVERS.join(', ')} (default: metad)
   --help       print this text
 
 To use a yunify-metad (the original Metad) that is not on the PATH, set the variable BENCH_ORIGINAL to its binary.
@@ -213,12 +225,15 @@ function parseOptions() {
   if (values.only !== undefined && !names.every((name) => WITH_CASES.includes(name)))
     return `--only works only with ${WITH_CASES.join(', ')}`;
   const [members, servers] = [values.members?.split(',').map(Number), values.servers?.split(',')];
-  if ((members ?? servers) !== undefined && names.some((name) => name !== 'app-cluster'))
-    return '--members and --servers work only with app-cluster';
+  if (members !== undefined && names.some((name) => name !== 'app-cluster'))
+    return '--members works only with app-cluster';
+  if (servers !== undefined && names.some((name) => name !== 'app-cluster' && name !== 'overload'))
+    return '--servers works only with app-cluster and overload';
   if (members?.some((count) => !(Number.isInteger(count) && count > 0 && count <= MAX_MEMBERS)))
     return `--members must be whole numbers from 1 to ${MAX_MEMBERS}, separated by commas`;
-  if (servers?.some((name) => !SERVER_NAMES.includes(name)))
-    return `--servers must be some of ${SERVER_NAMES.join(', ')}, separated by commas`;
+  const serverNames = names.includes('overload') ? OVERLOAD_SERVERS : SERVER_NAMES;
+  if (servers?.some((name) => !serverNames.includes(name)))
+    return `--servers must be some of ${serverNames.join(', ')}, separated by commas`;
   return { help: values.help, only: values.only, members, servers, names, seconds, passes, scale };
 }
 

@@ -83,6 +83,8 @@ const TABLES = {
     'all joins',
     'growth',
   ],
+  overload: ['burst-1x', 'burst-10x', 'wakes-shared', 'wakes-distinct', "the bystander's boot file"],
+  ...(missingGo === null && { 'overload --only agents': ['agents', "the bystander's /current"] }),
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'comparison'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'comparison'],
   ...(CHROMIUM !== undefined && {
@@ -104,7 +106,7 @@ test.each(SUITES)(
   '%s prints its tables, and nothing fails',
   { ...LONG_ONLY, timeout: LIMIT_MS },
   async (suite, names) => {
-    const { stdout } = await promisify(execFile)(process.execPath, [BENCH, suite, ...TINY], {
+    const { stdout } = await promisify(execFile)(process.execPath, [BENCH, ...suite.split(' '), ...TINY], {
       timeout: LIMIT_MS,
     });
     const lines = stdout.split('\n');
@@ -124,6 +126,7 @@ test('invalid options print the usage', () => {
     ['write', '--members', '20'],
     ['app-cluster', '--members', '20,x'],
     ['app-cluster', '--servers', 'etcd'],
+    ['overload', '--servers', 'floor'],
   ]) {
     const { status, stderr } = run(...args);
     expect(status).toBe(2);

@@ -66,6 +66,7 @@ export function startJob(name, job) {
   watch(child);
   return {
     result,
+    stderr: child.stderr,
     finish: () => {
       child.stdin.end();
       return result;
