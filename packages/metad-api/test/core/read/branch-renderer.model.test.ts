@@ -52,7 +52,11 @@ function startData(padding: number): Leaf[] {
 const member = fc.constantFrom('a', 'a', 'a-b', 'a-b', '0', '8', 'new', ...AWKWARD);
 const wide = fc.constantFrom('/c/hosts', '/c/hosts', '/own', ...WIDE);
 const dataPath = fc
-  .tuple(wide, member, fc.constantFrom('', '/ip', '/token', '/token/x'))
+  .tuple(
+    fc.oneof({ weight: 3, arbitrary: wide }, fc.constantFrom('/c', '/c/roles')),
+    member,
+    fc.constantFrom('', '/ip', '/token', '/token/x'),
+  )
   .map(([branch, name, rest]) => `${branch}/${name}${rest}`);
 const target = fc.oneof(wide, wide, fc.constantFrom('/', '/c', '/c/roles', '/none'), dataPath);
 const layers = fc.uniqueArray(target, { minLength: 2, maxLength: 3 }).map((list) => JSON.stringify(list));
@@ -258,7 +262,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
           const stream = streams[i];
           if (stream)
             await vi.waitFor(
-              async () => expect(JSON.parse(stream.lastShown)).toEqual(JSON.parse(expected)),
+              async () => expect(JSON.parse(stream.lastShown ?? 'null')).toEqual(JSON.parse(expected)),
               20_000,
             );
         }
