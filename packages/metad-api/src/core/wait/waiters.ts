@@ -77,7 +77,7 @@ export class Waiters {
   /** The waiters in state `delayed`. */
   readonly #delayed = new Set<Waiter>();
   readonly #deadlines: Deadlines<Waiter>;
-  readonly #notifications = new Notifications();
+  readonly #notifications: Notifications;
   #isStopped = false;
 
   constructor(options: {
@@ -91,6 +91,7 @@ export class Waiters {
     this.#entitlements = options.entitlements;
     this.#clock = options.clock;
     this.#index = new WaiterIndex(options.clock);
+    this.#notifications = new Notifications(options.clock);
     this.#random = options.random;
     this.#deadlines = new Deadlines(options.clock, (waiter) => {
       this.end(waiter, waiter.state === 'delayed' ? 'changed' : 'timedOut');
@@ -102,11 +103,13 @@ export class Waiters {
     return this.#isStopped;
   }
 
-  /** Holds a request. If the response is due immediately, this notifies the listener and returns null. */
+  /** Holds a request. If the response is due immediately, this returns null, and the listener is notified soon. */
   hold<Q extends WaitQuery>(query: Q, options: WaitOptions, listener: WaitListener<Q>): Waiter | null {
     const check = this.#isStopped ? null : this.#check(query, options.since);
     if (check === null || check.result === 'changed') {
-      listener.onWaitEnd(query, check === null ? 'stopped' : 'changed');
+      const notify = (end: WaitEnd): void => listener.onWaitEnd(query, end);
+      if (check === null) notify('stopped');
+      else this.#notifications.add({ gatewayKey: query.gatewayKey, notify }, 'changed');
       return null;
     }
     const { entitlement, since, version: entitlementFirstReadAt } = check;
