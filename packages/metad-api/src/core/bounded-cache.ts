@@ -16,6 +16,10 @@ export class BoundedCache<V> {
     return this.#entries.calculatedSize / this.#entries.maxSize;
   }
 
+  get size(): number {
+    return this.#entries.size;
+  }
+
   get(key: string): V | undefined {
     return this.#entries.get(key);
   }

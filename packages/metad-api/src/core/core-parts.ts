@@ -109,7 +109,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
     scheduler,
     waits: waitBudget(settings),
     consistency: new GuestConsistency({ ...options, feed, freshness, barriers, catchUp, owners }),
-    reader: new CachedReader({ feed, entitlements, scheduler, settings }),
+    reader: new CachedReader({ feed, clock, entitlements, scheduler, settings }),
     transfers: new Transfers({ maxReceivedBytes: settings.maxBodiesBytes }),
   };
 }

@@ -47,6 +47,8 @@ export interface Problem {
   /** A short text that the request log stores instead of `message`, if the message quotes the request. */
   readonly summary?: string;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Overrides the `Retry-After` that follows from the reason. */
+  readonly retryAfterSeconds?: number;
   /**
    * Machine-readable details. The manage port sends them if they have a `cause`. The cluster port defines its own
    * fields.
@@ -161,8 +163,8 @@ export function methodNotAllowed(allowed: string): Problem {
 }
 
 /** The headers of the response to a refused request. */
-export function headersOf({ reason, headers = {} }: Problem): Readonly<Record<string, string>> {
-  const seconds = retryAfterSeconds(reason);
+export function headersOf(problem: Problem): Readonly<Record<string, string>> {
+  const { reason, headers = {}, retryAfterSeconds: seconds = retryAfterSeconds(reason) } = problem;
   return seconds === null ? headers : { ...headers, 'Retry-After': String(seconds) };
 }
 

@@ -36,6 +36,7 @@ import type { MetadSettings } from '../settings.ts';
 import type { Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
+import type { Clock } from '../wait/deadlines.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { Admission, type AdmissionParts } from './admission.ts';
@@ -56,6 +57,7 @@ const PRESENT_STATE_WAIT_MS = 1000;
 
 /** The optional parts come from features, and `metad-apps.ts` connects them. */
 interface MetadataParts extends AdmissionParts, Omit<ResponseParts, 'crossOrigin'> {
+  readonly clock: Clock;
   readonly reader: CachedReader;
   /** Waits until the feed has published all changes up to a version. */
   readonly feedCatchUp: CatchUp;
@@ -276,6 +278,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return this.#problem(jitterMs.problem, form);
+    const waitsUntil = this.#parts.clock.now() + timeoutMs.value;
     const ignored = findIgnoredVersion(query);
     if (ignored !== null) {
       response.mistakeFields = IGNORED_VERSION;
@@ -303,6 +306,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
         form,
         guestAddress: read.guestAddress,
         gatewayKey: request.gatewayKey,
+        waitsUntil,
         hasEnvelope,
         response,
         etagVersion,

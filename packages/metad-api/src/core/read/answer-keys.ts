@@ -23,6 +23,8 @@ export interface MetadataQuery {
   readonly guestAddress?: string | undefined;
   /** Whether the response goes into an event of a stream. */
   readonly isEvent?: boolean;
+  /** For a long poll: the time of the clock at which its timeout ends. */
+  readonly waitsUntil?: number;
   /** The read writes its notes for the request log and the envelope into this object. */
   readonly response?: CacheNotes & EnvelopeNotes;
 }

@@ -8,16 +8,18 @@ import { errorAnswer } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { BootFileReader } from '../view/boot-views.ts';
-import { bootAt } from '../view/cloud-init.ts';
+import { bootAt, isSourcePath } from '../view/cloud-init.ts';
 import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
 import { AnswerAssembler } from './answer-assembler.ts';
 import { AnswerCache, type CachedAnswer } from './answer-cache.ts';
 import type { MetadataQuery } from './answer-keys.ts';
 import { ChangeStamps } from './change-stamps.ts';
 import { Fragment } from './fragment.ts';
+import type { Patience } from './long-read.ts';
 import type { ReadScheduler, ScheduledRead } from './read-scheduler.ts';
 import { bootFileAnswer, MISSING, UncachedRead } from './uncached-read.ts';
 
@@ -29,6 +31,9 @@ const SKIPPED_AFTER_LARGE = 100;
 
 /** The number of cache entries that one `sweep` checks. It bounds the pause for requests. */
 const ENTRIES_PER_SWEEP = 5000;
+
+/** A guest's large read must begin within this time. That leaves the read most of the 8 s after which clients give up. */
+const MAX_DELAY_MS = 3000;
 
 const MAX_READS = 4;
 const UNSETTLED = unavailable(
@@ -52,6 +57,7 @@ export interface CacheUse {
  */
 export class CachedReader {
   readonly #feed: ChangeFeed;
+  readonly #clock: Clock;
   readonly #entitlements: Entitlements;
   readonly #scheduler: ReadScheduler;
   readonly #assembler = new AnswerAssembler();
@@ -64,12 +70,14 @@ export class CachedReader {
 
   constructor(parts: {
     readonly feed: ChangeFeed;
+    readonly clock: Clock;
     readonly entitlements: Entitlements;
     readonly scheduler: ReadScheduler;
     readonly settings: MetadSettings;
   }) {
     const { feed, settings } = parts;
     this.#feed = feed;
+    this.#clock = parts.clock;
     this.#entitlements = parts.entitlements;
     this.#scheduler = parts.scheduler;
     const stamps = new ChangeStamps();
@@ -110,7 +118,7 @@ export class CachedReader {
     requester: Requester,
     readsLeft = MAX_READS,
   ): Answer | Promise<Answer> {
-    const result = this.read(question, requester);
+    const result = this.read(question, requester, true);
     const { client } = question;
     if (!(result instanceof Promise) || client === null) return result;
     const entitlement = this.#entitlementOf(client);
@@ -122,7 +130,7 @@ export class CachedReader {
   }
 
   /** The body shows the state at the version of the response. Returns a promise only for a large response. */
-  read(question: MetadataQuery, requester: Requester): Answer | Promise<Answer> {
+  read(question: MetadataQuery, requester: Requester, isGuest = false): Answer | Promise<Answer> {
     const own =
       question.guestAddress === undefined
         ? null
@@ -139,6 +147,7 @@ export class CachedReader {
         (view, newest) => this.#ask(question, view, newest),
         question.form,
         requester,
+        isGuest ? patienceOf(question, this.#clock.now()) : undefined,
       );
     }
     this.#hits += 1;
@@ -236,6 +245,14 @@ export class CachedReader {
       assembler: this.#assembler,
     });
   }
+}
+
+/**
+ * Boot files are never refused. Nor are waiting clients while their own timeout lasts: they get a later version instead.
+ */
+function patienceOf({ path, isEvent = false, waitsUntil }: MetadataQuery, now: number): Patience {
+  const until = isEvent || isSourcePath(path) ? Number.POSITIVE_INFINITY : (waitsUntil ?? now);
+  return { deadline: until + MAX_DELAY_MS, isWait: isEvent || waitsUntil !== undefined };
 }
 
 function noteAccess({ response, path }: MetadataQuery, entitlement: Entitlement): void {

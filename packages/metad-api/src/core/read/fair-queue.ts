@@ -1,5 +1,5 @@
 import type { Requester } from '../http/api-request.ts';
-import type { Budget, Share } from '../http/budget.ts';
+import type { Budget, BudgetAccount, Share } from '../http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, refuse } from '../http/problem.ts';
 
 type Admit = () => void;
@@ -8,11 +8,22 @@ type Admit = () => void;
 export class FairQueue {
   readonly #budget: Budget;
   /** The waiting requests of each client. The client that was admitted longest ago is first. */
-  readonly #byClient = new Map<Share, Set<Admit>>();
+  readonly #byClient = new Map<string, Set<Admit>>();
+  #length = 0;
 
   /** `budget` limits the number of waiting requests. */
   constructor(budget: Budget) {
     this.#budget = budget;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Estimates how many requests would be admitted before a new request of this client. */
+  countAhead({ name }: BudgetAccount): number {
+    const rotations = (this.#byClient.get(name)?.size ?? 0) + 1;
+    return Math.min(this.#length, rotations * this.#byClient.size);
   }
 
   /** Resolves when the request is admitted. The caller must then call `next`, once another request can be admitted. */
@@ -26,7 +37,9 @@ export class FairQueue {
         stopWatchingClient();
         resolve(ok(null));
       };
-      this.#byClient.set(share, (this.#byClient.get(share) ?? new Set()).add(admit));
+      const { name } = share.claimant;
+      this.#byClient.set(name, (this.#byClient.get(name) ?? new Set()).add(admit));
+      this.#length += 1;
       const stopWatchingClient = requester.onGone(() => {
         this.#remove(share, admit);
         resolve(refuse(CLIENT_GONE));
@@ -38,18 +51,20 @@ export class FairQueue {
   next(): boolean {
     const [first] = this.#byClient;
     if (first === undefined) return false;
-    const [share, requests] = first;
-    this.#byClient.delete(share);
-    this.#byClient.set(share, requests);
+    const [name, requests] = first;
+    this.#byClient.delete(name);
+    this.#byClient.set(name, requests);
     const [admit] = requests;
     admit?.();
     return true;
   }
 
   #remove(share: Share, admit: Admit): void {
-    const requests = this.#byClient.get(share);
+    const { name } = share.claimant;
+    const requests = this.#byClient.get(name);
     if (requests?.delete(admit) !== true) return;
-    if (requests.size === 0) this.#byClient.delete(share);
+    if (requests.size === 0) this.#byClient.delete(name);
+    this.#length -= 1;
     this.#budget.giveBack(share);
   }
 }

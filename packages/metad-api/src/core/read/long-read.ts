@@ -1,9 +1,10 @@
 import type { StateCursor, StateSource, StateView, Version } from '@metad/kv-store';
+import { assert } from '@metad/raft-core';
 import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
-import { type Checked, CLIENT_GONE, ok, refuse, unavailable } from '../http/problem.ts';
-import { type Steps, watched } from '../steps.ts';
+import { type Checked, CLIENT_GONE, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
+import { MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 
@@ -20,8 +21,19 @@ export interface Job {
   readonly steps: Steps<Answer>;
 }
 
-/** Creates the job of a request, for a view of the newest state. */
-export type JobAt = (view: StateView, version: Version, shared: SharedReads) => Job;
+/** How long a request may wait for its read. */
+export interface Patience {
+  /** The time of the clock after which the read must not begin anymore. */
+  readonly deadline: number;
+  /** Whether the request is a long poll or a stream. */
+  readonly isWait: boolean;
+}
+
+export interface ReadRequest extends Patience {
+  readonly requester: Requester;
+  /** Creates the request's job, for a view of the newest state. */
+  jobAt(view: StateView, version: Version, shared: SharedReads): Job;
+}
 
 export interface ReadParts {
   readonly state: StateSource;
@@ -30,8 +42,7 @@ export interface ReadParts {
 }
 
 /** A request that waits for its response. */
-interface WaitingRequest {
-  readonly jobAt: JobAt;
+interface WaitingRequest extends Pick<ReadRequest, 'jobAt' | 'deadline'> {
   /** The requests of its job, or those of the next round. */
   group: Set<WaitingRequest>;
   settle(outcome: Outcome): void;
@@ -41,7 +52,7 @@ type Outcome = Checked<Answer> | { readonly type: 'failed'; readonly error: unkn
 
 interface RunningJob extends Job {
   readonly requests: Set<WaitingRequest>;
-  hasBegun: boolean;
+  stepCount: number;
   outcome: Outcome | null;
 }
 
@@ -71,6 +82,11 @@ const MAX_DURATION_MS = 60_000;
  */
 const MAX_RELEASED_PER_TURN = 16;
 
+export const OVERLOADED: Problem = {
+  reason: 'overloaded',
+  message: 'this node is busy with other large responses; try again later, or at another node',
+};
+
 const LATE = unavailable('building the response took too long; request less data, or try again later');
 
 /**
@@ -86,6 +102,7 @@ const LATE = unavailable('building the response took too long; request less data
 export class LongRead implements SharedReads, Requester {
   /** The client that began the read, whose place in the queue it takes. */
   readonly claimant: BudgetAccount;
+  readonly isWait: boolean;
   /** The keys under which `LongReads` has registered this read. */
   readonly keys: string[] = [];
   readonly #onLargePart: (key: string) => void;
@@ -96,13 +113,19 @@ export class LongRead implements SharedReads, Requester {
   #round: Round | null = null;
 
   /** `onLargePart` is called with the key of each part that takes more than one step. */
-  constructor(claimant: BudgetAccount, onLargePart: (key: string) => void) {
-    this.claimant = claimant;
+  constructor(first: ReadRequest, onLargePart: (key: string) => void) {
+    this.claimant = first.requester.claimant;
+    this.isWait = first.isWait;
     this.#onLargePart = onLargePart;
   }
 
   get needsRound(): boolean {
     return this.#next.size > 0;
+  }
+
+  /** The number of steps that the current job has taken. */
+  get steps(): number {
+    return this.#round?.jobs.values().next().value?.stepCount ?? 0;
   }
 
   /** Calls `listener` when the last client has left. */
@@ -114,11 +137,12 @@ export class LongRead implements SharedReads, Requester {
   }
 
   /** `newest` is the newest version that this node has seen. */
-  join(jobAt: JobAt, requester: Requester, newest: Version): Promise<Checked<Answer>> {
+  join({ jobAt, requester, deadline }: ReadRequest, newest: Version): Promise<Checked<Answer>> {
     return new Promise((resolve, reject) => {
       let stopWatchingClient = (): void => undefined;
       const request: WaitingRequest = {
         jobAt,
+        deadline,
         group: this.#next,
         settle: (outcome) => {
           if (!request.group.delete(request)) return;
@@ -158,7 +182,8 @@ export class LongRead implements SharedReads, Requester {
     for (const request of this.#next) request.settle(outcome);
   }
 
-  beginRound({ state, feed, clock }: ReadParts): void {
+  /** Returns false if the state can't be read. The requests have then failed. */
+  beginRound({ state, feed, clock }: ReadParts): boolean {
     let cursor: StateCursor | undefined;
     try {
       cursor = state.openCursor();
@@ -171,6 +196,7 @@ export class LongRead implements SharedReads, Requester {
       cursor?.close();
       this.settleNext({ type: 'failed', error });
     }
+    return this.#round !== null;
   }
 
   /**
@@ -180,7 +206,13 @@ export class LongRead implements SharedReads, Requester {
   #addJob({ cursor, version, jobs }: Round, request: WaitingRequest): void {
     try {
       const { key, steps } = cursor.read((view) => request.jobAt(view, version, this));
-      const job = jobs.get(key) ?? { key, steps, requests: new Set(), hasBegun: false, outcome: null };
+      const job = jobs.get(key) ?? {
+        key,
+        steps,
+        requests: new Set(),
+        stepCount: 0,
+        outcome: null,
+      };
       jobs.set(key, job);
       moveTo(job.requests, request);
     } catch (error) {
@@ -188,41 +220,58 @@ export class LongRead implements SharedReads, Requester {
     }
   }
 
-  /** Runs about one step. Returns false when the round has ended. */
-  proceed(now: number): boolean {
+  /** Runs about one step. */
+  proceed(now: number): { readonly hasEnded: boolean; readonly hasFinishedLargeJob: boolean } {
     const round = this.#round;
-    if (round === null) return false;
-    let released = 0;
+    assert(round !== null, 'only a read with a round proceeds');
+    let [released, hasFinishedLargeJob] = [0, false];
     for (const job of round.jobs.values()) {
-      // A job that has begun continues without its own client, because the other requests need its shared parts.
-      if (job.hasBegun ? this.#requestCount > 0 : job.requests.size > 0)
-        job.outcome ??= this.#step(round, job, now);
-      else job.outcome ??= refuse(CLIENT_GONE);
-      if (job.outcome === null) return true;
+      if (job.outcome === null) {
+        job.outcome = this.#findObstacle(round, job, now) ?? step(round, job);
+        hasFinishedLargeJob ||= job.outcome?.type === 'ok' && job.stepCount > MAX_STEPS_AT_ONCE;
+      }
+      if (job.outcome === null) break;
       for (const request of job.requests) {
-        if (released === MAX_RELEASED_PER_TURN) return true;
+        if (released === MAX_RELEASED_PER_TURN) break;
         released += 1;
         request.settle(job.outcome);
       }
-      round.jobs.delete(job.key);
-      if (released === MAX_RELEASED_PER_TURN && round.jobs.size > 0) return true;
+      if (job.requests.size === 0) round.jobs.delete(job.key);
+      if (released === MAX_RELEASED_PER_TURN) break;
     }
-    this.#round = null;
-    round.cursor.close();
-    return false;
+    const hasEnded = round.jobs.size === 0;
+    if (hasEnded) {
+      this.#round = null;
+      round.cursor.close();
+    }
+    return { hasEnded, hasFinishedLargeJob };
   }
 
-  #step(round: Round, job: RunningJob, now: number): Outcome | null {
+  /** Returns why a job must not take another step; null if it may. */
+  #findObstacle(round: Round, { requests, stepCount }: RunningJob, now: number): Outcome | null {
     if (now - round.startedAt > MAX_DURATION_MS) return refuse(LATE);
-    job.hasBegun = true;
-    try {
-      const step = round.cursor.read(() => job.steps.next());
-      round.hasFinishedJob ||= step.done === true;
-      return step.done ? ok(step.value) : null;
-    } catch (error) {
-      return { type: 'failed', error };
-    }
+    // The other requests need the shared parts of the first job, even if its own client has left.
+    if (!round.hasFinishedJob && stepCount > 0 && this.#requestCount > requests.size) return null;
+    if (requests.size === 0) return refuse(CLIENT_GONE);
+    // A later job usually only assembles shared parts, so it gets a few steps even if it is late.
+    const isBeginning = stepCount === (round.hasFinishedJob ? MAX_STEPS_AT_ONCE : 0);
+    return isBeginning && areOverdue(requests, now) ? refuse(OVERLOADED) : null;
   }
+}
+
+function step(round: Round, job: RunningJob): Outcome | null {
+  job.stepCount += 1;
+  try {
+    const { done, value } = round.cursor.read(() => job.steps.next());
+    round.hasFinishedJob ||= done === true;
+    return done ? ok(value) : null;
+  } catch (error) {
+    return { type: 'failed', error };
+  }
+}
+
+function areOverdue(requests: ReadonlySet<WaitingRequest>, now: number): boolean {
+  return [...requests].every(({ deadline }) => deadline < now);
 }
 
 function moveTo(group: Set<WaitingRequest>, request: WaitingRequest): void {

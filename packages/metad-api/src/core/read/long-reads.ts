@@ -1,31 +1,60 @@
+import { BoundedCache } from '../bounded-cache.ts';
 import type { Answer } from '../http/answer.ts';
-import type { Requester } from '../http/api-request.ts';
 import { Budget } from '../http/budget.ts';
-import type { Checked } from '../http/problem.ts';
+import { type Checked, refuse } from '../http/problem.ts';
 import { FairQueue } from './fair-queue.ts';
-import { type JobAt, LongRead, type ReadParts } from './long-read.ts';
+import { LongRead, OVERLOADED, type ReadParts, type ReadRequest } from './long-read.ts';
 
-/** Maximum number of reads in progress. Each holds a read transaction and its result in memory. */
+/** Maximum number of reads in progress. Each holds a read transaction. */
 const MAX_AT_ONCE = 8;
 
-/** Maximum number of reads in the queue. Each costs no more than the connections of its requests. */
+/** Maximum number of reads in the queues. Each costs no more than the connections of its requests. */
 const MAX_QUEUED = 4096;
 
+/** From this number of steps on, about 15,000 values, a read is long, and waits for the older reads. */
+const LONG_STEPS = 64;
+/** No further read begins while the waiting long reads need more than this time. It would only be finished too late. */
+const MAX_WAITING_WORK_MS = 1000;
+
+/** The weight of the newest read in the average duration. */
+const SMOOTHING = 1 / 8;
+
+/** The total length of the keys that are remembered as large. */
+const MAX_REFUSED_CHARACTERS = 2 * 1024 * 1024;
+
+const MAX_RETRY_AFTER_SECONDS = 10;
+
 /**
- * The reads that take more than one turn of the event loop. Each turn runs one step of one of them, in rotation. So
- * other requests are delayed by one step at most, whatever the number of large responses. When too many reads are in
- * progress, further ones wait in a `FairQueue`.
+ * The reads that take more than one turn of the event loop. Each turn runs one step of one of them, so other requests
+ * are delayed by one step at most, whatever the number of large responses.
+ *
+ * The turns alternate between the oldest read and the next one that is not yet long. So a read of moderate size
+ * overtakes the long ones, which finish one after the other. If they took turns, all might finish too late, and all
+ * their results would be in memory at once.
+ *
+ * When too many reads are in progress, further ones wait in a `FairQueue`. A request is refused if its read is not
+ * expected to begin by its deadline, so that the node does not work for clients that are about to give up.
  */
 export class LongReads {
   readonly budget = new Budget({ things: 'queued requests for large responses', limit: MAX_QUEUED });
-  readonly #queue = new FairQueue(this.budget);
+  /** The two queues are served alternately, so that neither waiting clients nor new readers can starve the others. */
+  readonly #queues = { reads: new FairQueue(this.budget), waits: new FairQueue(this.budget) };
   readonly #parts: ReadParts;
   /** The running and the queued reads, by the keys of their responses and of their large parts. */
   readonly #byKey = new Map<string, LongRead>();
+  /** The keys of the reads that were refused or abandoned. Refusing their retries must not cost another attempt. */
+  readonly #refusedKeys = new BoundedCache<true>({ maxWeight: MAX_REFUSED_CHARACTERS });
+  /** Oldest first. */
   readonly #running: LongRead[] = [];
-  /** The number of reads that are running, or that the queue has just admitted. */
+  /** The number of reads that are running, or that a queue has just admitted. */
   #admitted = 0;
   #isTurnDue = false;
+  #isOldestNext = false;
+  #areWaitsNext = false;
+  /** The average time between the ends of two reads, while reads are running. */
+  #msPerRead = 0;
+  #lastEndAt = 0;
+  #refusals = 0;
 
   constructor(parts: ReadParts) {
     this.#parts = parts;
@@ -34,22 +63,48 @@ export class LongReads {
     });
   }
 
-  has(key: string): boolean {
-    return this.#byKey.size > 0 && this.#byKey.has(key);
+  /** Whether a request that needs this response or part must call `join`, without trying to read it at once. */
+  isLong(key: string): boolean {
+    return this.#admitted > 0 && (this.#byKey.has(key) || this.#refusedKeys.get(key) === true);
   }
 
   /** Joins the read that has one of these keys, or begins a new one. */
-  join(keys: readonly string[], jobAt: JobAt, requester: Requester): Promise<Checked<Answer>> {
-    const { version } = this.#parts.feed;
-    for (const key of keys) {
-      const known = this.#byKey.get(key);
-      if (known !== undefined) return known.join(jobAt, requester, version);
-    }
-    const read: LongRead = new LongRead(requester.claimant, (key) => this.#register(read, key));
+  async join(keys: readonly string[], request: ReadRequest): Promise<Checked<Answer>> {
+    const { feed, clock } = this.#parts;
+    const known = keys.map((key) => this.#byKey.get(key)).find((read) => read !== undefined);
+    let outcome: Checked<Answer> = refuse(OVERLOADED);
+    if (known !== undefined) outcome = await known.join(request, feed.version);
+    else if (clock.now() + this.#expectedDelayOf(request) <= request.deadline)
+      outcome = await this.#create(keys, request);
+    const key = keys.at(-1) ?? '';
+    if (outcome.type === 'ok') this.#refusedKeys.delete(key);
+    else this.#refusedKeys.set(key, true, key.length + 1);
+    if (outcome.type === 'ok' || outcome.problem !== OVERLOADED) return outcome;
+    return refuse({ ...OVERLOADED, retryAfterSeconds: this.#retryAfterSeconds() });
+  }
+
+  #create(keys: readonly string[], request: ReadRequest): Promise<Checked<Answer>> {
+    const read: LongRead = new LongRead(request, (key) => this.#register(read, key));
     for (const key of keys) this.#register(read, key);
-    const answer = read.join(jobAt, requester, version);
+    const answer = read.join(request, this.#parts.feed.version);
     this.#schedule(read);
     return answer;
+  }
+
+  #expectedDelayOf({ requester, isWait }: ReadRequest): number {
+    if (this.#admitted < MAX_AT_ONCE) return 0;
+    const { reads, waits } = this.#queues;
+    const [own, other] = isWait ? [waits, reads] : [reads, waits];
+    const ahead = own.countAhead(requester.claimant) + 1;
+    const unstarted = this.#running.filter(({ steps }) => steps === 0).length;
+    return (unstarted + ahead + Math.min(ahead, other.length)) * this.#msPerRead;
+  }
+
+  /** Spreads the retries over a time that grows with the overload, so that refusals leave time for reads. */
+  #retryAfterSeconds(): number {
+    const backlogSeconds = (this.#refusedKeys.size * this.#msPerRead) / 1000;
+    this.#refusals += 1;
+    return 1 + (this.#refusals % Math.min(1 + Math.floor(backlogSeconds / 4), MAX_RETRY_AFTER_SECONDS));
   }
 
   #register(read: LongRead, key: string): void {
@@ -63,10 +118,11 @@ export class LongReads {
     if (!read.needsRound) {
       for (const key of read.keys) this.#byKey.delete(key);
     } else if (this.#admitted < MAX_AT_ONCE) {
+      if (this.#admitted === 0) this.#resume();
       this.#admitted += 1;
       this.#begin(read);
     } else {
-      void this.#queue.join(read).then((turn) => {
+      void this.#queues[read.isWait ? 'waits' : 'reads'].join(read).then((turn) => {
         if (turn.type === 'ok') return this.#begin(read);
         // Another request may have joined since the last one left.
         if (turn.problem.reason !== 'clientGone') read.settleNext(turn);
@@ -75,10 +131,26 @@ export class LongReads {
     }
   }
 
+  /** Called when the first read begins after a pause. */
+  #resume(): void {
+    const now = this.#parts.clock.now();
+    // By then all refused clients have come back, or have given up.
+    if (now - this.#lastEndAt > 2 * MAX_RETRY_AFTER_SECONDS * 1000) this.#refusedKeys.clear();
+    this.#lastEndAt = now;
+  }
+
   #begin(read: LongRead): void {
-    read.beginRound(this.#parts);
-    this.#running.push(read);
+    if (read.beginRound(this.#parts)) this.#running.push(read);
+    else this.#end(read);
     this.#continue();
+  }
+
+  #end(read: LongRead): void {
+    const { reads, waits } = this.#queues;
+    this.#areWaitsNext = !this.#areWaitsNext;
+    const isPassedOn = this.#areWaitsNext ? waits.next() || reads.next() : reads.next() || waits.next();
+    if (!isPassedOn) this.#admitted -= 1;
+    this.#schedule(read);
   }
 
   #continue(): void {
@@ -87,14 +159,30 @@ export class LongReads {
     setImmediate(() => this.#turn());
   }
 
+  /** Returns the index of the running read that takes the next step. */
+  #choose(): number {
+    this.#isOldestNext = !this.#isOldestNext;
+    if (this.#isOldestNext) return 0;
+    const index = this.#running.findIndex(({ steps }, i) => i > 0 && steps < LONG_STEPS);
+    return index > 0 && (index - 1) * this.#msPerRead <= MAX_WAITING_WORK_MS ? index : 0;
+  }
+
   #turn(): void {
     this.#isTurnDue = false;
-    const read = this.#running.shift();
-    if (read?.proceed(this.#parts.clock.now())) this.#running.push(read);
-    else if (read !== undefined) {
-      if (!this.#queue.next()) this.#admitted -= 1;
-      this.#schedule(read);
+    const running = this.#running;
+    const index = this.#choose();
+    const read = running[index];
+    if (read === undefined) return;
+    const now = this.#parts.clock.now();
+    const { hasEnded, hasFinishedLargeJob } = read.proceed(now);
+    if (hasFinishedLargeJob) {
+      const ms = now - this.#lastEndAt;
+      this.#msPerRead = this.#msPerRead === 0 ? ms : this.#msPerRead + SMOOTHING * (ms - this.#msPerRead);
+      this.#lastEndAt = now;
     }
+    if (hasEnded || hasFinishedLargeJob) running.splice(index, 1);
+    if (hasEnded) this.#end(read);
+    else if (hasFinishedLargeJob) running.push(read);
     this.#continue();
   }
 }

@@ -6,11 +6,13 @@ import { tagHeaders } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import type { Refused } from '../http/problem.ts';
 import { buildBody } from '../render/body-builder.ts';
+import { errorAnswer } from '../render/error-answer.ts';
 import type { ReadResult } from '../render/read-result.ts';
 import { problemAnswer, renderResult } from '../render/render.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { JobAt, ReadParts, SharedReads } from './long-read.ts';
+import type { Clock } from '../wait/deadlines.ts';
+import type { Patience, ReadParts, ReadRequest, SharedReads } from './long-read.ts';
 import { LongReads } from './long-reads.ts';
 
 /** The result of a read: data to render, a complete response, or a problem. */
@@ -40,6 +42,13 @@ export interface ScheduledRead {
 /** Creates the `ScheduledRead` for a view of the state. It is called again if the read restarts as a large response. */
 type Ask = (view: StateView, version: Version) => ScheduledRead;
 
+const UNLIMITED: Patience = { deadline: Number.POSITIVE_INFINITY, isWait: false };
+
+/** Once reads have taken this long in one turn of the event loop, a further read gets only one step in that turn. */
+const MAX_TURN_MS = 20;
+/** Shorter reads are not worth a timer. */
+const MIN_COUNTED_MS = 1;
+
 /**
  * Runs reads of the state. Each response shows a single version, and none blocks the event loop for long.
  *
@@ -48,9 +57,13 @@ type Ask = (view: StateView, version: Version) => ScheduledRead;
  */
 export class ReadScheduler {
   readonly #feed: ChangeFeed;
+  readonly #clock: Clock;
   readonly #longReads: LongReads;
+  /** The time that reads have taken in this turn of the event loop. */
+  #spentMs = 0;
 
   constructor(parts: ReadParts) {
+    this.#clock = parts.clock;
     this.#feed = parts.feed;
     this.#longReads = new LongReads(parts);
   }
@@ -60,27 +73,47 @@ export class ReadScheduler {
     return this.#longReads.budget;
   }
 
-  /** Returns the response synchronously unless it is large. `form` is the format for errors. */
-  run(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
-    const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
+  /**
+   * Returns the response synchronously unless it is large. `form` is the format for errors. A guest's request has
+   * `patience`; any other request waits as long as it takes.
+   */
+  run(ask: Ask, form: Form, requester: Requester, patience?: Patience): Answer | Promise<Answer> {
+    const first = this.#attempt(ask);
     if (!(first instanceof Attempt)) return first;
-    const jobAt: JobAt = (view, version, shared) => {
+    const jobAt: ReadRequest['jobAt'] = (view, version, shared) => {
       const question = ask(view, version);
       return { key: question.key, steps: longAnswer(question, shared) };
     };
     return this.#longReads
-      .join(first.keys, jobAt, requester)
-      .then((outcome) =>
-        outcome.type === 'ok' ? outcome.value : problemAnswer(outcome.problem, form, this.#feed.version),
-      );
+      .join(first.keys, { ...(patience ?? UNLIMITED), requester, jobAt })
+      .then((outcome) => {
+        if (outcome.type === 'ok') return outcome.value;
+        const { version } = this.#feed;
+        return patience
+          ? errorAnswer(outcome.problem, version)
+          : problemAnswer(outcome.problem, form, version);
+      });
   }
 
   /**
    * Reads a small response without sending it, so that `ScheduledRead.keep` can cache it. Returns false for a large
-   * response.
+   * response, and if the node is busy.
    */
   tryAtOnce(ask: Ask): boolean {
-    return !(this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) instanceof Attempt);
+    return this.#spentMs < MAX_TURN_MS && !(this.#attempt(ask) instanceof Attempt);
+  }
+
+  #attempt(ask: Ask): Answer | Attempt {
+    const startedAt = this.#clock.now();
+    const result = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
+    const ms = this.#clock.now() - startedAt;
+    if (ms < MIN_COUNTED_MS) return result;
+    if (this.#spentMs === 0)
+      setImmediate(() => {
+        this.#spentMs = 0;
+      });
+    this.#spentMs += ms;
+    return result;
   }
 
   /** Returns a small response, or the attempt that was abandoned. */
@@ -88,9 +121,9 @@ export class ReadScheduler {
     const question = ask(view, version);
     if (question.known !== undefined) return question.known;
     const attempt = new Attempt(this.#longReads, question.key);
-    const result = this.#longReads.has(question.key)
+    const result = this.#longReads.isLong(question.key)
       ? null
-      : finishWithin(question.read(attempt), MAX_STEPS_AT_ONCE);
+      : finishWithin(question.read(attempt), this.#spentMs < MAX_TURN_MS ? MAX_STEPS_AT_ONCE : 1);
     if (result === null) return question.unchanged?.() ?? attempt;
     if (result.type === 'made' || result.type === 'problem')
       return kept(finishedAnswerOf(result, question), question);
@@ -113,9 +146,9 @@ class Attempt implements SharedReads {
   }
 
   *once<T>(key: string, steps: Steps<T>): Steps<T> {
-    if (this.#longReads.has(key)) {
+    if (this.#longReads.isLong(key)) {
       this.keys.push(key);
-      // Use up the attempt's steps, so that the request joins that read.
+      // Use up the attempt's steps, so that the request goes to `LongReads`.
       for (;;) yield;
     }
     const result = yield* watched(steps, () => this.keys.push(key));
