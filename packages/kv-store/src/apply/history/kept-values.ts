@@ -1,6 +1,7 @@
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { Version } from '../../commands/version.ts';
+import { RowInserter } from '../../files/row-inserter.ts';
 import { asideTables, purgeAside } from './aside-tables.ts';
 import type { PriorValue } from './history-changes.ts';
 
@@ -48,6 +49,9 @@ export class KeptValues {
   readonly #db: Database.Database;
   readonly #limits: KeptLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
+  readonly #added: RowInserter<
+    [version: number, kind: string, name: string, removed: number, before: string | null]
+  >;
   #versions: number;
   #bytes: number;
   /** Size of expired versions that still have rows. */
@@ -57,6 +61,7 @@ export class KeptValues {
     this.#db = db;
     this.#limits = limits;
     this.#statements = prepareStatements(db);
+    this.#added = new RowInserter(db, 'INSERT OR FAIL INTO main.kept (version, kind, name, removed, before)');
     [this.#versions, this.#bytes, this.#expiredBytes] = this.#statements.sums.get() ?? [0, 0, 0];
   }
 
@@ -75,16 +80,20 @@ export class KeptValues {
 
   /** Starts to keep the old values of a version. `maxBytes` is the budget for all versions. */
   begin(version: Version, maxBytes: number): KeptWriter {
-    const { add, removeAll } = this.#statements;
+    this.#added.discard();
     return new KeptWriter(
       maxBytes,
-      ([kind, name, before, removed = 0]) => add.run(version, kind, name, removed, before),
-      () => removeAll.run(version),
+      ([kind, name, before, removed = 0]) => this.#added.add(version, kind, name, removed, before),
+      () => {
+        this.#added.discard();
+        this.#statements.removeAll.run(version);
+      },
     );
   }
 
   /** Must be called after each version. `keptWriter` is null if no old values of the version are kept. */
   end(keptWriter: KeptWriter | null, { version, time, author }: KeptVersion): void {
+    this.#added.flush();
     if (keptWriter !== null && keptWriter.rows > 0) {
       this.#statements.addVersion.run(version, time, author, keptWriter.bytes);
       this.#versions += 1;
@@ -207,9 +216,6 @@ function prepareStatements(db: Database.Database) {
            coalesce(sum(bytes) FILTER (WHERE expired = 1), 0) FROM undo`,
       )
       .raw(),
-    add: db.prepare<[version: number, kind: string, name: string, removed: number, before: string | null]>(
-      'INSERT INTO main.kept (version, kind, name, removed, before) VALUES (?, ?, ?, ?, ?)',
-    ),
     addVersion: db.prepare<[version: number, time: number, author: string, bytes: number]>(
       'INSERT INTO undo (version, time, author, bytes) VALUES (?, ?, ?, ?)',
     ),

@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { isRecordKind, type RecordKind } from '../../commands/registry.ts';
+import { RowInserter } from '../../files/row-inserter.ts';
 import type { Recording } from '../history/prior-values.ts';
-import { RowInserter } from '../tables/row-inserter.ts';
 import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
 import { ReportTable } from './report-table.ts';
 

@@ -3,10 +3,10 @@ import { combineCommands, type NetChange, type TreeCommand } from '../../command
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Leaf, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { RowInserter } from '../../files/row-inserter.ts';
 import type { PriorValues, Recording } from '../history/prior-values.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
 import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
-import { RowInserter } from './row-inserter.ts';
 
 /** The change of one row. Has no old value, because all old values together may not fit in memory: see PriorValues. */
 interface Edit {
@@ -33,13 +33,17 @@ export class Tree {
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #large: LargeEdits;
   readonly #added: RowInserter<[path: string, hidden: number, value: string, version: number]>;
+  readonly #set: RowInserter<[path: string, hidden: 0, value: string, version: number]>;
 
   constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
     this.#name = table;
     this.#limits = limits;
     this.#statements = prepareStatements(db, table);
     this.#large = new LargeEdits(db, table, limits);
-    this.#added = new RowInserter(db, `INSERT OR FAIL INTO ${table} (path, hidden, value, version)`);
+    const insert = `INSERT OR FAIL INTO ${table} (path, hidden, value, version)`;
+    this.#added = new RowInserter(db, insert);
+    const update = 'ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version';
+    this.#set = new RowInserter(db, insert, update);
   }
 
   /** Whether the commands change more rows or bytes than LargeLimits. */
@@ -257,10 +261,12 @@ export class Tree {
   }
 
   #write(edits: Edits, version: Version): void {
+    this.#set.discard();
     for (const [path, { value }] of edits) {
       if (value === undefined) this.#statements.remove.run(path);
-      else this.#statements.set.run(path, value, version);
+      else this.#set.add(path, 0, value, version);
     }
+    this.#set.flush();
   }
 
   #removeWithBelow(path: string): void {
@@ -369,10 +375,6 @@ function prepareStatements(db: Database.Database, table: TreeName) {
            AND NOT EXISTS (SELECT 1 FROM ${table} WHERE path >= ? AND path < ?)`,
       )
       .pluck(),
-    set: db.prepare<[path: string, value: string, version: number]>(
-      `INSERT INTO ${table} (path, hidden, value, version) VALUES (?, 0, ?, ?)
-       ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version`,
-    ),
     setHidden: db.prepare<[hidden: number, version: number, path: string]>(
       `UPDATE ${table} SET hidden = ?, version = ? WHERE path = ?`,
     ),
