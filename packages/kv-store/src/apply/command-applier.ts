@@ -109,6 +109,7 @@ export class CommandApplier {
       trees: this.#trees,
       clients: this.#clients,
       records: this.#records,
+      conditions: this.#preconditions,
       maxRows: large.rows,
     });
   }
@@ -129,12 +130,9 @@ export class CommandApplier {
     };
   }
 
-  /**
-   * Whether applying the command could block the thread for too long, so that heartbeats would be late. A worker thread
-   * applies such a command.
-   */
-  isLarge(command: Command): boolean {
-    return this.#size.isLarge(command);
+  /** See {@link CommandSize.rowsOf}. */
+  rowsOf(command: Command, before: Position): number {
+    return this.#size.rowsOf(command, before);
   }
 
   /** Whether a request with this key was applied, so that a write proposed at `now` would not be applied again. */

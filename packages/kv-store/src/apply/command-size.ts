@@ -1,19 +1,24 @@
-import { type Command, type ContentCommand, isUndo } from '../commands/command.ts';
+import { type Command, type ContentCommand, isUndo, type WriteCommand } from '../commands/command.ts';
 import { isRegistryCommand, standsAlone } from '../commands/command-table.ts';
 import { networkAt } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import { type ClientRows, clearsNetwork } from './hosts/client-rows.ts';
 import type { RecordEdits } from './hosts/record-edits.ts';
 import { byTable } from './operations-by-table.ts';
+import type { Preconditions } from './preconditions.ts';
+import type { Position } from './tables/position.ts';
 import type { Tree } from './tables/tree.ts';
 
 /** The estimated number of rows for one host, including index rows. A single mapping key can create a host. */
 const ROWS_PER_HOST = 5;
+/** Searching this much of the history takes about as long as writing one row. */
+const SEARCHED_BYTES_PER_ROW = 400;
 
 interface Parts {
   readonly trees: { readonly [tree in TreeName]: Tree };
   readonly clients: ClientRows;
   readonly records: RecordEdits;
+  readonly conditions: Preconditions;
   /** A command that reads or writes more rows than this is large. */
   readonly maxRows: number;
 }
@@ -29,22 +34,31 @@ export class CommandSize {
     this.#parts = parts;
   }
 
-  /** An undo and an erase are always treated as large, because their work depends on the history. */
-  isLarge(command: Command): boolean {
-    const { trees, clients, maxRows } = this.#parts;
-    if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / ROWS_PER_HOST);
-    if (command.type !== 'write') return false;
-    const { operations } = command;
-    if (isUndo(operations) || operations[0]?.type === 'erase') return true;
-    const scansMappings = command.preconditions.some(
+  /**
+   * The work of a command, as a number of rows. It is Infinity for a large command. An undo and an erase are always
+   * treated as large, because their work depends on the history.
+   */
+  rowsOf(command: Command, before: Position): number {
+    const { clients, maxRows } = this.#parts;
+    if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / ROWS_PER_HOST) ? Infinity : 0;
+    const rows = command.type === 'write' ? this.#rowsOfWrite(command, before) : 0;
+    return rows > maxRows ? Infinity : rows;
+  }
+
+  #rowsOfWrite({ operations, preconditions }: WriteCommand, before: Position): number {
+    const { trees, clients, conditions, maxRows } = this.#parts;
+    if (isUndo(operations) || operations[0]?.type === 'erase') return Infinity;
+    const scansMappings = preconditions.some(
       ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
     );
-    if (scansMappings && clients.exceed(maxRows)) return true;
-    if (operations.reduce((sum, one) => sum + this.#rowsOf(one), 0) > maxRows) return true;
-    if (!clearsAny(operations)) return false;
+    if (scansMappings && clients.exceed(maxRows)) return Infinity;
+    const checked =
+      preconditions.length + conditions.searchedBytes(preconditions, before) / SEARCHED_BYTES_PER_ROW;
+    const rows = operations.reduce((sum, one) => sum + this.#rowsOf(one), Math.ceil(checked));
+    if (rows > maxRows || !clearsAny(operations)) return rows;
     const { data, mapping } = byTable(operations);
-    if (mapping.some(clearsNetwork) && clients.exceed(maxRows / ROWS_PER_HOST)) return true;
-    return trees.data.isLarge(data) || trees.mapping.isLarge(mapping);
+    if (mapping.some(clearsNetwork) && clients.exceed(maxRows / ROWS_PER_HOST)) return Infinity;
+    return rows + trees.data.rowsClearedBy(data) + trees.mapping.rowsClearedBy(mapping);
   }
 
   /** An estimate of the rows that an operation writes. */

@@ -29,6 +29,7 @@ interface PendingCondition {
 export class Preconditions {
   readonly #trees: { readonly [tree in TreeName]: ReturnType<typeof prepareTree> };
   readonly #changesAfter: Database.Statement<[version: number], [version: number, changes: string | null]>;
+  readonly #bytesAfter: Database.Statement<[version: number], number>;
   readonly #registry: RegistryView;
   readonly #rulesVersion: Database.Statement<[host: string], number>;
   readonly #clients: ClientRows;
@@ -45,6 +46,18 @@ export class Preconditions {
     this.#changesAfter = db
       .prepare<[number], [number, string | null]>('SELECT version, changes FROM history WHERE version > ?')
       .raw();
+    this.#bytesAfter = db
+      .prepare<[number], number>('SELECT total(bytes) FROM history WHERE version > ?')
+      .pluck();
+  }
+
+  /** The size of the history that `firstFailing` would search, at most. */
+  searchedBytes(preconditions: readonly Precondition[], position: Position): number {
+    let since = position.version;
+    for (const one of preconditions)
+      if (one.type === 'unchangedSince' && one.version < since && this.#check(one, position) === 'askHistory')
+        since = one.version;
+    return since === position.version ? 0 : (this.#bytesAfter.get(since) ?? 0);
   }
 
   /** The index of the first precondition that fails; null if all hold. */

@@ -26,7 +26,7 @@ import {
   readRules,
   readText,
 } from './fields.ts';
-import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
+import { exceedsItems, type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { readRegistryFields, registryFields } from './registry-codec.ts';
 import type { TreeName } from './state-content.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
@@ -142,6 +142,17 @@ export function idempotencyKeyOf(command: Uint8Array): string {
   reader.array();
   reader.string(); // the author
   return reader.string();
+}
+
+/** A write with more strings and numbers takes so long to decode that the consensus thread avoids it. */
+const MAX_QUICK_ITEMS = 40_000;
+
+/** Whether the bytes are a write with very many items, such as 20,000 values. Does not decode the write. */
+export function isSlowToDecode(bytes: Uint8Array): boolean {
+  if (bytes.byteLength <= MAX_QUICK_ITEMS) return false;
+  const write = bytes[0] === TAGGED_FORMAT ? untagged(bytes) : bytes;
+  const [format = BARE_FORMAT] = write;
+  return levelOfFormat(format) !== undefined && exceedsItems(write, fieldsOffset(format), MAX_QUICK_ITEMS);
 }
 
 function unpack(bytes: Uint8Array, start: number, maxDepth: number): unknown {

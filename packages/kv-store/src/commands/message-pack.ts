@@ -29,6 +29,22 @@ export function unpackPlain(bytes: Uint8Array, start: number, maxDepth: number):
   return value;
 }
 
+/** Whether the lists from `start` on have more than `max` items in all. Decodes nothing, and is false for invalid bytes. */
+export function exceedsItems(bytes: Uint8Array, start: number, max: number): boolean {
+  const reader = new WireReader(bytes, start);
+  try {
+    for (let [read, items] = [0, 1]; read < items; read += 1) {
+      if (reader.isAtArray) items += reader.array();
+      else if (reader.isAtFixint) reader.integer();
+      else reader.skipString();
+      if (items > max) return true;
+    }
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+  }
+  return false;
+}
+
 function readPlain(reader: WireReader, depth: number): Plain {
   if (reader.isAtFixint) return reader.integer();
   if (!reader.isAtArray) return reader.string();

@@ -72,6 +72,10 @@ export class WireReader {
     return text;
   }
 
+  skipString(): void {
+    this.#skip(this.#stringLength());
+  }
+
   /** Returns a copy of the bytes, so that keeping them does not keep the whole frame in memory. */
   binary(): Uint8Array {
     const start = this.#skip(this.#binaryLength());

@@ -1,5 +1,6 @@
 import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   assert,
   type Entry,
@@ -27,8 +28,7 @@ import {
   UPGRADE_ADVICE,
 } from '../apply/tables/position.ts';
 import {
-  DROP_MANIFEST,
-  MANIFEST_TABLE,
+  dropManifest,
   STATE_CONNECTION,
   STATE_FORMAT,
   STATE_WORKER_CONNECTION,
@@ -36,6 +36,7 @@ import {
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { ERASED_SETTING } from '../commands/admin.ts';
 import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
+import { decodeCommand, isSlowToDecode } from '../commands/command-codec.ts';
 import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
@@ -270,8 +271,18 @@ export class StateMachine {
   }
 
   /**
+   * Estimates the work of applying a valid command now. See {@link CommandSize.rowsOf}.
+   * @internal
+   */
+  rowsOf(command: Uint8Array): number {
+    if (isSlowToDecode(command)) return Infinity;
+    return this.#error.run(() => this.#commands.rowsOf(decodeCommand(command), this.#position));
+  }
+
+  /**
    * Applies the entries before the first large one, which may be none. An entry is large if it could block this thread for too
-   * long: pass it to `applyLarge`. While a worker runs a preview, each entry is treated as large.
+   * long, alone or together with the entries before it: pass it to `applyLarge`. While a worker runs a preview, each entry is
+   * treated as large.
    */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
     if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
@@ -279,21 +290,21 @@ export class StateMachine {
   }
 
   /**
-   * Applies one entry in a worker thread. Apply nothing else meanwhile. Rejects if the state is closed first; the next
-   * process then applies the entry. Rejects with `full` if the disk is full; the entry can be applied again.
+   * Applies one entry in a worker thread, or in the next turn of the event loop if it is not large by itself. Apply
+   * nothing else meanwhile. Rejects if the state is closed first; the next process then applies the entry. Rejects with
+   * `full` if the disk is full; the entry can be applied again.
    */
   async applyLarge(entry: Entry): Promise<AppliedEntries> {
-    if (this.beforeComparison !== null) {
-      const command = this.#error.run(() => readCommand(entry, this.#position, this.#file));
-      if (command?.type === 'compareRows') {
-        await this.beforeComparison({ index: entry.index, trusted: command.trusted });
-        while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
-        this.#largeJobs.throwIfClosed();
-        return this.apply([entry]);
-      }
+    this.#largeJobs.throwIfClosed();
+    const [command, rows] = this.#error.run(() => this.#measure(entry, this.#position));
+    if (command?.type === 'compareRows' && this.beforeComparison !== null) {
+      await this.beforeComparison({ index: entry.index, trusted: command.trusted });
+      while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
+      this.#largeJobs.throwIfClosed();
+      return this.apply([entry]);
     }
-    while (this.#largeJobs.isPreviewing) {
-      await this.#largeJobs.ended();
+    for (let waits = rows < Infinity; waits || this.#largeJobs.isPreviewing; waits = false) {
+      await this.#largeJobs.ended().then(() => nextTurn());
       this.#largeJobs.throwIfClosed();
       const applied = this.applyUpToLarge([entry]);
       if (applied.results.length > 0) return applied;
@@ -318,7 +329,7 @@ export class StateMachine {
   async preview(write: WriteCommand, options: PreviewOptions = {}): Promise<Preview> {
     while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
     this.#largeJobs.throwIfClosed();
-    const isLarge = this.#error.run(() => this.#commands.isLarge(write));
+    const isLarge = this.#error.run(() => this.#commands.rowsOf(write, this.#position)) === Infinity;
     return isLarge
       ? await this.#largeJobs.run<Preview>({ write, options })
       : this.previewHere(write, options);
@@ -434,9 +445,12 @@ export class StateMachine {
     const changes: Change[] = [];
     const results: WriteResult[] = [];
     let position = this.#position;
+    let rowsLeft = this.#limits.large.rows;
     for (const entry of entries) {
-      const command = readCommand(entry, position, this.#file);
-      if (stopsAtLarge && command !== null && this.#mustWait(command)) break;
+      const [measured, rows] = stopsAtLarge ? this.#measure(entry, position) : [null, 0];
+      rowsLeft -= rows;
+      if (rowsLeft < 0) break;
+      const command = measured ?? readCommand(entry, position, this.#file);
       const effect =
         command === null
           ? this.#applyWithoutCommand(entry, position)
@@ -453,14 +467,18 @@ export class StateMachine {
     return [position, { batch: { applied, version: position.version, changes }, results }];
   }
 
-  #mustWait(command: Command): boolean {
-    return command.type === 'compareRows' ? this.beforeComparison !== null : this.#commands.isLarge(command);
+  /** Returns the entry's command, unless that is slow to decode, and its work. The work of a large entry is Infinity. */
+  #measure(entry: Entry, before: Position): [command: Command | null, rows: number] {
+    if (entry.payload.type === 'command' && isSlowToDecode(entry.payload.data)) return [null, Infinity];
+    const command = readCommand(entry, before, this.#file);
+    if (command?.type === 'compareRows' && this.beforeComparison !== null) return [command, Infinity];
+    return [command, command === null ? 0 : this.#commands.rowsOf(command, before)];
   }
 
   #applyWithoutCommand({ payload }: Entry, before: Position): Effect {
     return payload.type === 'membership'
       ? this.#commands.applyMembership(payload.membership, before)
-      : unchanged(before);
+      : { result: { type: 'applied', version: before.version }, changes: [], updates: {} };
   }
 
   #readPosition(): Position {
@@ -478,15 +496,4 @@ export class StateMachine {
   #filesToSync(): readonly string[] {
     return [`${this.#file}-wal`, dirname(this.#file)];
   }
-}
-
-function dropManifest(db: Database.Database): boolean {
-  const hasManifest =
-    db.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(MANIFEST_TABLE) !== undefined;
-  db.exec(DROP_MANIFEST);
-  return hasManifest;
-}
-
-function unchanged({ version }: Position): Effect {
-  return { result: { type: 'applied', version }, changes: [], updates: {} };
 }

@@ -124,12 +124,12 @@ export class StateView {
   }
 
   /**
-   * Iterates over all `values`, loading one at a time. The view can't be used for anything else until the iteration
-   * ends.
+   * Iterates over all `values` after the path `after`, loading one at a time. The view can't be used for anything else
+   * until the iteration ends.
    * @internal
    */
-  eachValue(tree: TreeName): Iterable<Leaf> {
-    return this.#open().trees[tree].values.iterate('', Number.MAX_SAFE_INTEGER);
+  eachValue(tree: TreeName, after = ''): Iterable<Leaf> {
+    return this.#open().trees[tree].values.iterate(after, Number.MAX_SAFE_INTEGER);
   }
 
   /**

@@ -1,3 +1,4 @@
+import type Database from 'better-sqlite3';
 import { HOSTS_LEVEL, UNDO_LEVEL } from '../../commands/feature-level.ts';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { ConnectionOptions, FileFormat } from '../../files/database.ts';
@@ -207,3 +208,11 @@ export const STATE_READER_CONNECTION: ConnectionOptions = {
   busyTimeoutMs: 5000,
   pragmas: ['query_only = ON', `cache_size = -${READER_CACHE_KIB}`],
 };
+
+/** Turns a snapshot into a state. Returns whether the file was a snapshot. */
+export function dropManifest(db: Database.Database): boolean {
+  const hasManifest =
+    db.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(MANIFEST_TABLE) !== undefined;
+  db.exec(DROP_MANIFEST);
+  return hasManifest;
+}

@@ -46,19 +46,18 @@ export class Tree {
     this.#set = new RowInserter(db, insert, update);
   }
 
-  /** Whether the commands change more rows or bytes than LargeLimits. */
-  isLarge(commands: readonly TreeCommand[]): boolean {
-    if (commands.length === 0) return false;
-    const { cleared, leaves } = combineCommands(commands);
-    let rows = leaves.length;
+  /** The number of rows below the paths that the commands clear. Infinity if their rows or bytes exceed LargeLimits. */
+  rowsClearedBy(commands: readonly TreeCommand[]): number {
+    if (commands.length === 0) return 0;
+    let rows = 0;
     let bytes = 0;
-    for (const path of cleared) {
-      if (rows > this.#limits.rows || bytes > this.#limits.bytes) return true;
+    for (const path of combineCommands(commands).cleared) {
       const sum = this.#large.measure(path, this.#limits.rows + 1);
       rows += sum.rows;
       bytes += sum.bytes;
+      if (rows > this.#limits.rows || bytes > this.#limits.bytes) return Infinity;
     }
-    return rows > this.#limits.rows || bytes > this.#limits.bytes;
+    return rows;
   }
 
   /**
