@@ -83,6 +83,8 @@ function streamOf(c: PortContext, { stream }: StreamedAnswer): ReadableStream<Ui
   return new ReadableStream({
     cancel,
     async pull(controller) {
+      // A client that reads fast would otherwise keep the thread from its timers and sockets until the stream ends.
+      await nextTurn();
       const [next] = await Promise.allSettled([reader.read()]);
       if (next.status === 'fulfilled' && findWithdrawal() === null)
         return next.value.done ? controller.close() : controller.enqueue(next.value.value);

@@ -139,6 +139,25 @@ describe('a route', () => {
     expect(errors).toEqual([broken, broken]);
   });
 
+  test('whose stream is always ready lets other work run between its chunks', async () => {
+    let [chunks, waiting, longestWait] = [0, 0, 0];
+    const { ask } = await serve(
+      () =>
+        new ReadableStream({
+          pull(controller) {
+            longestWait = Math.max(longestWait, ++waiting);
+            setImmediate(() => {
+              waiting = 0;
+            });
+            controller.enqueue(new Uint8Array(1));
+            if (++chunks === 200) controller.close();
+          },
+        }),
+    );
+    expect((await (await ask()).arrayBuffer()).byteLength).toBe(200);
+    expect(longestWait).toBeLessThan(5);
+  });
+
   test('whose stream fails closes the connection, and reports the error', async () => {
     const broken = new Error('broken');
     const { errors, statuses, ask } = await serve(

@@ -1,10 +1,9 @@
-import type { StateCursor, StateDatabase, Version } from '@metad/kv-store';
+import type { StateCursor, StateDatabase, StateView, Version } from '@metad/kv-store';
 
-/** Maximum number of rows to read at once. This blocks the consensus thread for some hundred microseconds. */
-const MAX_PAGE_ROWS = 128;
+/** Maximum number of rows to read at once. This blocks the consensus thread for about a millisecond. */
+const MAX_PAGE_ROWS = 512;
 /** The target length of a page. Pages have fewer rows when values are large. */
 const PAGE_CHARACTERS = 128 * 1024;
-const FIRST_PAGE_ROWS = 4;
 /** Maximum time of a stream. SQLite's write-ahead log can't be reset while a read transaction is open. */
 const DEADLINE_MS = 60_000;
 
@@ -41,9 +40,7 @@ export class ReadAll {
 /** Calls `release` once, when the stream ends for any reason. */
 function streamPages({ view }: StateCursor, release: () => void): AllKeys {
   const encoder = new TextEncoder();
-  let after: string | null = null;
-  let limit = FIRST_PAGE_ROWS;
-  let begun = false;
+  let after = '';
   let timer: NodeJS.Timeout | null = null;
   const close = () => {
     if (timer === null) return;
@@ -61,15 +58,11 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
       },
       pull: (controller) => {
         try {
-          const rows = view.values('data', { after, limit });
-          const items = rows.map(([path, value]) => JSON.stringify({ k: kvKeyOf(path), v: value })).join(',');
-          const opening = begun ? (rows.length > 0 ? ',' : '') : '{"OK":[';
-          const isLast = rows.length < limit;
-          controller.enqueue(encoder.encode(opening + items + (isLast ? ']}' : '')));
-          begun = true;
-          after = rows.at(-1)?.[0] ?? after;
-          limit = nextPageRows(items.length / rows.length);
-          if (!isLast) return;
+          const { items, last } = readPage(view, after);
+          const opening = after === '' ? '{"OK":[' : items && ',';
+          controller.enqueue(encoder.encode(opening + items + (last === null ? ']}' : '')));
+          after = last ?? after;
+          if (last !== null) return;
         } catch (error) {
           close();
           throw error;
@@ -84,9 +77,17 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
   return { version: view.version(), body };
 }
 
-/** Returns the number of rows for the next page, given the average length of the last rows. */
-function nextPageRows(rowCharacters: number): number {
-  return Math.max(1, Math.min(MAX_PAGE_ROWS, Math.floor(PAGE_CHARACTERS / rowCharacters)));
+/** Reads the page that follows the path `after`. `last` is its last path, or null if it is the last page. */
+function readPage(view: StateView, after: string): { readonly items: string; readonly last: string | null } {
+  const items: string[] = [];
+  let characters = 0;
+  for (const [path, value] of view.eachValue('data', after)) {
+    items.push(JSON.stringify({ k: kvKeyOf(path), v: value }));
+    characters += path.length + value.length;
+    if (items.length === MAX_PAGE_ROWS || characters >= PAGE_CHARACTERS)
+      return { items: items.join(','), last: path };
+  }
+  return { items: items.join(','), last: null };
 }
 
 /** Returns the key of the KV API for a path: the path without its first slash. */
