@@ -11,6 +11,8 @@ import type { Tree } from './tables/tree.ts';
 
 /** The estimated number of rows for one host, including index rows. A single mapping key can create a host. */
 const ROWS_PER_HOST = 5;
+/** A longer path is treated as several rows, because it is stored in several tables and indexes. */
+const PATH_CHARACTERS_PER_ROW = 128;
 /** Searching this much of the history takes about as long as writing one row. */
 const SEARCHED_BYTES_PER_ROW = 400;
 
@@ -89,7 +91,11 @@ function clearsAny(operations: readonly ContentCommand[]): boolean {
 
 /** The number of paths, clients and rules that an operation lists. */
 function namesIn(operation: ContentCommand): number {
-  if ('leaves' in operation) return operation.leaves.length;
+  if ('leaves' in operation)
+    return operation.leaves.reduce(
+      (sum, [path]) => sum + Math.ceil(path.length / PATH_CHARACTERS_PER_ROW),
+      0,
+    );
   if ('paths' in operation) return operation.paths.length;
   if ('hosts' in operation) return operation.hosts.length;
   return operation.type === 'setRules'

@@ -36,6 +36,9 @@ export function runJob<T>(job: () => T): JobResult<T> {
   }
 }
 
+/** By default V8 lets the young generation of a busy thread grow to 192 MiB. */
+const JOB_HEAP = { maxYoungGenerationSizeMb: 12 };
+
 /**
  * Runs one job in a worker thread that exits after the job. `input` is the worker's `workerData`, and the worker posts
  * a JobResult. Rejects with the job's StoreError, or with the reason of `signal` once that is aborted.
@@ -45,7 +48,10 @@ export async function runInWorker<T>(
   signal: AbortSignal,
 ): Promise<T> {
   signal.throwIfAborted();
-  const thread = startWorker(worker.caller, worker.name, { workerData: worker.input });
+  const thread = startWorker(worker.caller, worker.name, {
+    workerData: worker.input,
+    resourceLimits: JOB_HEAP,
+  });
   const abort = () => void thread.terminate();
   signal.addEventListener('abort', abort);
   try {

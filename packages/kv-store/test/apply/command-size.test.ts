@@ -33,6 +33,10 @@ test('the work of a write includes the rows that it removes', () => {
   expect(writes.map((one) => state.rowsOf(encodeCommand(one)))).toEqual([7, Infinity, 61, Infinity]);
 });
 
+test('a long path is as much work as several rows', () => {
+  expect(open().rowsOf(encodeCommand(merge(`/${'a'.repeat(1000)}`, 7)))).toBe(56);
+});
+
 test('the work of a write includes the history that its conditions search', () => {
   const state = open();
   applyCommands(state, merge('/a', 2));

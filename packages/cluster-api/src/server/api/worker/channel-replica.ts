@@ -35,6 +35,9 @@ import {
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
 import { PeerQueryChannel } from './peer-query-channel.ts';
 
+/** Commands of this size are moved to the consensus thread, because a message copies its bytes twice. */
+const MOVED_BYTES = 64 * 1024;
+
 /**
  * The `Replica` on which metad-api's apps run in the HTTP thread. It reads the state through its own database
  * connection, and sends everything else over the channel to the consensus thread, where `HttpThreadHandle` handles it.
@@ -342,7 +345,9 @@ export class ChannelReplica implements Replica {
   #flush(): void {
     const proposals = packProposals(this.#lastProposal - this.#commands.length + 1, this.#commands);
     this.#commands = [];
-    this.#post({ type: 'propose', proposals, postedAt: performance.timeOrigin + performance.now() });
+    const { buffer } = proposals.commands;
+    const moved = buffer.byteLength >= MOVED_BYTES ? [buffer] : [];
+    this.#post({ type: 'propose', proposals, postedAt: performance.timeOrigin + performance.now() }, moved);
   }
 
   #ask<T>(waiting: Map<number, (answer: T) => void>, message: (id: number) => ToConsensus): Promise<T> {
@@ -353,8 +358,8 @@ export class ChannelReplica implements Replica {
     });
   }
 
-  #post(message: ToConsensus): void {
-    this.#channel.postMessage(message);
+  #post(message: ToConsensus, moved?: readonly ArrayBuffer[]): void {
+    this.#channel.postMessage(message, moved);
   }
 
   #nextId(): number {

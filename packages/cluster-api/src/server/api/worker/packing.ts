@@ -74,7 +74,7 @@ export interface PackedProposals {
   readonly firstId: number;
   /** Size of each command in bytes. */
   readonly lengths: readonly number[];
-  readonly commands: Uint8Array;
+  readonly commands: Uint8Array<ArrayBuffer>;
 }
 
 export function packProposals(firstId: number, commands: readonly Uint8Array[]): PackedProposals {
