@@ -61,7 +61,7 @@ components:
           description: The suggested next step, as human-readable text
         remedy:
           type: string
-          description: "The suggested next step, as a code for programs: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add codes"
+          description: "The suggested next step, as a code for programs: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater. Later releases may add codes"
       required:
         - cause
       description: The structured parts of an error or warning. The wording of messages may change in any release

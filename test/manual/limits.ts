@@ -200,6 +200,16 @@ const LOAD: readonly Row[] = [
   ['writes in flight', setting('max_inflight_proposals'), '503'],
   ['total size of writes, or of request bodies, in flight', setting('max_uncommitted_size'), '429 or 503'],
   [
+    'memory for large writes that are parsed',
+    size('metad-api/core/http/transfers', 'MAX_PARSED_BYTES'),
+    '[they wait, then 503](#too-many-writes)',
+  ],
+  [
+    'values of large writes that the leader has not applied',
+    count('cluster-api/server/node/calls/leader-calls', 'BACKLOG.capacity'),
+    '[they wait, then 503](#too-many-writes)',
+  ],
+  [
     'total size of large responses waiting to be sent',
     size('metad-api/core/http/transfers', 'MAX_SENT_BYTES'),
     '429 or 503',

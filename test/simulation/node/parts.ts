@@ -321,6 +321,9 @@ export class Parts {
       clusterId: () => identity.cluster,
       quota: new StateQuota({ runtime, maxBytes: PLENTY_BYTES, usedBytes: () => store.state.bytes }),
       maxEntryBytes: 2 ** 21,
+      // Some writes are large, and some fill the backlog only together.
+      rowsOf: ({ byteLength }) => [1, 1, 1, 1, 1000, 9000, Infinity][byteLength % 7] ?? 1,
+      proposeTimeoutMs: runtime.world.profile.patienceTicks * TICK,
       maxUndoBytes: 0,
       votersShortOfSpace: (bytes) => this.#diskWatch.disks.neededVotersShortOfSpace(bytes),
       identifyTimeoutMs: IDENTIFY_TICKS * TICK,

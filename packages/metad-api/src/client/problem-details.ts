@@ -19,6 +19,8 @@ export const REMEDIES = [
   'listWarnings',
   /** Request the backup again when the node has finished another one. */
   'waitForBackup',
+  /** Repeat the write after `Retry-After`: the node or the leader is overloaded, and has written nothing. */
+  'retryLater',
 ] as const;
 
 /** Identifies what would help. Unlike the words of a message, these names never change. */

@@ -110,7 +110,10 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
     waits: waitBudget(settings),
     consistency: new GuestConsistency({ ...options, feed, freshness, barriers, catchUp, owners }),
     reader: new CachedReader({ feed, clock, entitlements, scheduler, settings }),
-    transfers: new Transfers({ maxReceivedBytes: settings.maxBodiesBytes }),
+    transfers: new Transfers({
+      maxReceivedBytes: settings.maxBodiesBytes,
+      maxParsedBytes: settings.maxParsedBytes,
+    }),
   };
 }
 

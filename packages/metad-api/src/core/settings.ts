@@ -25,6 +25,8 @@ export interface MetadSettings {
   readonly maxBodyBytes: number;
   /** Maximum size of all request bodies in memory. */
   readonly maxBodiesBytes: number;
+  /** Maximum memory for the large writes that are parsed and in progress. Default: 48 MiB. */
+  readonly maxParsedBytes?: number;
   readonly maxValueBytes: number;
   /** Maximum number of values in one write. */
   readonly maxLeaves: number;

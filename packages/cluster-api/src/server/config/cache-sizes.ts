@@ -1,4 +1,5 @@
 import { totalmem } from 'node:os';
+import { MAX_PARSED_BYTES } from '@metad/metad-api/internal';
 
 const MIB = 1024 ** 2;
 
@@ -10,6 +11,7 @@ const MAX_DEFAULT_BYTES = 160 * MIB;
  * garbage.
  */
 const DEFAULT_PART = 1 / 4;
+const PARSED_WRITES_PART = 1 / 16;
 
 /**
  * Estimated size of one cached client: its owner, and its entitlement (its mapping and access rules, compiled) with a few
@@ -24,6 +26,11 @@ function readMemoryLimit(): number {
 
 export function defaultCacheBytes(): number {
   return Math.max(Math.min(Math.floor(readMemoryLimit() * DEFAULT_PART), MAX_DEFAULT_BYTES), MIN_CACHE_BYTES);
+}
+
+/** The memory for parsed writes. See `Transfers.parsed`. */
+export function parsedWriteBytes(): number {
+  return Math.min(Math.floor(readMemoryLimit() * PARSED_WRITES_PART), MAX_PARSED_BYTES);
 }
 
 export interface CacheSizes {

@@ -406,6 +406,8 @@ export class NodeParts {
     return new LeaderCalls({
       runtime: SYSTEM_RUNTIME,
       currentLevel: () => store.state.featureLevel,
+      rowsOf: (command) => store.state.rowsOf(command),
+      proposeTimeoutMs: config.limits.proposeTimeoutMs,
       requiredLevel: () => this.#featureLevels.required,
       admissions: this.learners.admissions,
       voterListKeeper: this.learners.keeper,

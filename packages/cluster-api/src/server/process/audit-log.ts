@@ -10,7 +10,12 @@ const REFUSED = new Set([401, 403]);
  */
 export function auditLog(logger: Logger): (entry: AuditEntry) => void {
   const limit = new LogLimit(logger);
-  return (audit) => {
+  return ({ isShed, ...audit }) => {
+    if (isShed) {
+      if (limit.allows(`overloaded: ${audit.name ?? 'unknown'}`))
+        logger.warn({ request: audit }, 'refused a write because of overload; the client may retry it');
+      return;
+    }
     const isRefusal = REFUSED.has(audit.status);
     if (!isRefusal || limit.allows(`refused: ${audit.name ?? 'unknown'}`)) logger.info({ audit }, 'audit');
   };

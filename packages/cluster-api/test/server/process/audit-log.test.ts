@@ -27,3 +27,13 @@ test('refusals are limited for each name, and administrative actions are not', (
   log(entry(401, null));
   expect(count(401)).toBe(11);
 });
+
+test('writes that are refused because of overload are logged as warnings with their sender, within a limit', () => {
+  vi.useFakeTimers();
+  const lines: string[] = [];
+  const log = auditLog(pino({}, { write: (line: string) => lines.push(line) }));
+  for (let count = 0; count < 50; count += 1) log({ ...entry(503, 'ci'), isShed: true });
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject(
+    Array(10).fill({ level: 40, request: entry(503, 'ci') }),
+  );
+});

@@ -15,6 +15,8 @@ export interface RequestReport {
   readonly requestId: string;
   /** On the metadata port: `ADDRESS` or `ADDRESS@NETWORK`, if the client is known. */
   readonly client?: string | undefined;
+  /** Set for a write that was refused because of overload. */
+  readonly isShed?: true | undefined;
 }
 
 /** The route of event streams. */
@@ -53,6 +55,8 @@ export interface AuditEntry {
   readonly path: string;
   readonly status: number;
   readonly requestId: string;
+  /** Set for a write that was refused because of overload. */
+  readonly isShed?: true | undefined;
 }
 
 /** Measures one request from its arrival to its response. */
@@ -60,6 +64,8 @@ export class Exchange {
   readonly requestId: string;
   /** Whether the request belongs in the audit log even if it succeeds. */
   isAudited = false;
+  /** Whether the request is a write that was refused because of overload. */
+  isShed = false;
   client: string | undefined;
   readonly #observer: Observer;
   readonly #app: RequestReport['app'];
@@ -80,13 +86,14 @@ export class Exchange {
   end(route: string, status: number): void {
     const seconds = (performance.now() - this.startedAt) / 1000;
     const [app, method, requestId] = [this.#app, this.#method, this.requestId];
-    this.#observer.onRequest?.({ app, method, route, status, seconds, requestId, client: this.client });
+    const report = { app, method, route, status, seconds, requestId, client: this.client };
+    this.#observer.onRequest?.(this.isShed ? { ...report, isShed: true } : report);
   }
 
   /** Reports a request for the audit log. */
   audit(entry: Omit<AuditEntry, 'app' | 'method' | 'requestId'>): void {
     const [app, method, requestId] = [this.#app, this.#method, this.requestId];
-    this.#observer.onAudit?.({ app, method, ...entry, requestId });
+    this.#observer.onAudit?.({ app, method, ...entry, requestId, ...(this.isShed && { isShed: true }) });
   }
 
   /** Reports a bug or a fault. The client only learns that there was an internal error. */

@@ -150,6 +150,19 @@ export function tooManyRequests(message: string): Problem {
   return { reason: 'tooManyRequests', message };
 }
 
+/** The problem for a write that is refused because of overload. The metrics and the log report these writes. */
+export function shedWrite(cause: string, reason: Reason = 'overloaded'): Problem {
+  return advised<Problem>(
+    { reason, message: `${cause}, so nothing was written` },
+    'try again later',
+    'retryLater',
+  );
+}
+
+export function isShedWrite({ details }: Problem): boolean {
+  return details?.remedy === 'retryLater';
+}
+
 /** The write may have been applied, or may be applied later. */
 export function unknownOutcome(message: string): Problem {
   return {

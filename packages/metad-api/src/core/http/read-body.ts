@@ -79,10 +79,7 @@ class BodyCollector implements BodySink {
     return Math.max(this.#bytes, this.#announced) > this.#limits.maxBytes;
   }
 
-  /**
-   * Charges the bytes to the client until the response is sent, because the parsed body occupies at least as much
-   * memory.
-   */
+  /** Charges the bytes to the client until the response is sent, because the request keeps its text until then. */
   #charge(bytes: number): boolean {
     const { budget } = this.#limits;
     const taken = budget.take(this.#share?.claimant ?? this.#request.claimant, bytes);

@@ -2,6 +2,7 @@ import type { Answer } from './answer.ts';
 import type { ApiRequest } from './api-request.ts';
 import { Budget, type BudgetUse, type Share } from './budget.ts';
 import type { Problem } from './problem.ts';
+import { WriteQueue } from './write-queue.ts';
 
 /**
  * The first bytes of each body and each response are not charged to a budget. The number of open requests bounds the
@@ -10,6 +11,11 @@ import type { Problem } from './problem.ts';
 export const FREE_BYTES = 64 * 1024;
 
 const MAX_SENT_BYTES = 256 * 1024 * 1024;
+
+/** The memory for the large writes that a thread has parsed, unless the node has little memory. */
+export const MAX_PARSED_BYTES = 48 * 1024 * 1024;
+/** How long a received body may wait until there is memory to parse it. */
+const MAX_PARSE_WAIT_MS = 5000;
 
 /** The memory of a body: a buffer that many responses may share, or the response itself if its body is a string. */
 type Memory = ArrayBufferLike | Answer;
@@ -31,12 +37,23 @@ export interface TransfersInUse {
 export class Transfers implements TransfersInUse {
   /** Bytes of request bodies in memory. */
   readonly received: Budget;
+  /** Admits the bodies in `received` to parsing, by the memory that they then take. See `parsedBytesOf`. */
+  readonly parsed: WriteQueue;
   /** Bytes of responses that are being sent. */
   readonly sent = new Budget({ things: 'bytes of unsent responses', limit: MAX_SENT_BYTES });
   readonly #sending = new Map<Memory, Sending>();
 
-  constructor(options: { readonly maxReceivedBytes: number }) {
+  constructor(options: { readonly maxReceivedBytes: number; readonly maxParsedBytes?: number | undefined }) {
     this.received = new Budget({ things: 'bytes of request bodies', limit: options.maxReceivedBytes });
+    this.parsed = new WriteQueue({
+      capacity: options.maxParsedBytes ?? MAX_PARSED_BYTES,
+      freeCost: FREE_BYTES / 4,
+      maxWaitMs: MAX_PARSE_WAIT_MS,
+      after(ms, action) {
+        const timer = setTimeout(action, ms);
+        return { cancel: () => clearTimeout(timer) };
+      },
+    });
   }
 
   /**

@@ -1,13 +1,19 @@
-import type { Problem } from '../http/problem.ts';
+import { type Problem, shedWrite } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
 import type { PortContext } from '../routing/context.ts';
 import type { JsonValue } from '../routing/json-body.ts';
-import { shapeLimits } from '../routing/json-shape.ts';
+import { measureShape, type Shape, shapeLimits } from '../routing/json-shape.ts';
 import { parseInSteps } from '../routing/large-json.ts';
 import { inTurns } from '../steps.ts';
 
 const JSON_TYPE = 'application/json';
 const NO_BODY = Promise.resolve('');
+const NO_MEMORY = shedWrite('this node has too many large writes in progress');
+
+/** The memory that a value takes as a part of the document, as a leaf, and in the lists from which a command is encoded. */
+const BYTES_PER_VALUE = 256;
+/** A key or a value is copied into the document, the command, the message to the consensus thread, and the log entry. */
+const BYTES_PER_CHARACTER = 5;
 
 /**
  * Reads the body, which must be UTF-8, within the limits and the client's budget. The body is then available from
@@ -27,19 +33,38 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
   }
   const { limits, transfers } = c.get('port');
   const text = await readBody(c.get('http'), { maxBytes: limits.maxBodyBytes, budget: transfers.received });
-  if (text.type === 'problem') return text.problem;
+  if (text.type === 'problem') {
+    const { reason, message } = text.problem;
+    return reason === 'tooManyRequests' || reason === 'unavailable'
+      ? shedWrite(message, reason)
+      : text.problem;
+  }
   Object.assign(c.req.bodyCache, { text: Promise.resolve(text.value) });
   if (declared === undefined) {
     const { url, method, headers, signal } = c.req.raw;
     c.req.raw = new Request(url, { method, headers, signal, body: text.value });
   } else if (body?.content[JSON_TYPE] !== undefined) {
     const sent = !body.required && text.value.trim() === '' ? 'null' : text.value;
-    const json = await inTurns(parseInSteps(sent, shapeLimits(limits, declared['x-max-body-values'])));
+    const shape = await inTurns(measureShape(sent, shapeLimits(limits, declared['x-max-body-values'])));
+    if (shape.type === 'problem') return shape.problem;
+    const http = c.get('http');
+    const bytes = parsedBytesOf(sent, shape.value, c.req.path);
+    const endTurn = await transfers.parsed.enter(bytes, (giveUp) => http.onDone(giveUp));
+    if (endTurn === null) return NO_MEMORY;
+    c.set('endTurn', endTurn);
+    const json = await inTurns(parseInSteps(sent));
     if (json.type === 'problem') return json.problem;
     c.req.addValidatedData('json', json.value as object);
     if (!c.get('isPlain')) offerToHono(c, json.value);
   }
   return c.get('findWithdrawal')();
+}
+
+/** Estimates the memory of a write in progress. It can be a thousand times the size of the body, as each value gets its full path. */
+function parsedBytesOf(text: string, { values, pathCharacters }: Shape, path: string): number {
+  return (
+    BYTES_PER_VALUE * values + BYTES_PER_CHARACTER * (text.length + pathCharacters + values * path.length)
+  );
 }
 
 /**

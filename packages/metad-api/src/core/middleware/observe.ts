@@ -37,6 +37,8 @@ export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHand
     try {
       await next();
     } finally {
+      // The route keeps the parsed body until it returns, even if the client has disconnected.
+      c.get('endTurn')?.();
       ended?.resolve();
     }
     if (!c.get('isPlain')) completeHeaders(c);
@@ -87,7 +89,7 @@ function completeHeaders(c: PortContext): void {
 function report(c: PortContext, status: number): void {
   const [exchange, search, { basePath, need }] = [c.get('exchange'), c.get('search'), c.get('endpoint')];
   exchange.end(search !== null && isWait(search) ? waitRoute(basePath) : basePath, status);
-  if (!exchange.isAudited && (need === null || !REFUSALS.has(status))) return;
+  if (!exchange.isAudited && !exchange.isShed && (need === null || !REFUSALS.has(status))) return;
   const address = c.get('http').peerAddress ?? null;
   exchange.audit({ name: c.get('identity').name, address, path: decodeURIComponent(c.req.path), status });
 }

@@ -11,6 +11,7 @@ import type { Exchange, Observer } from '../http/observer.ts';
 import type { Problem } from '../http/problem.ts';
 import type { PathLimits } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
+import type { EndTurn } from '../http/write-queue.ts';
 import type { Guard } from './guard.ts';
 
 // The types that the routes and the middleware of the manage and the cluster port share. Each port is a Hono app.
@@ -88,6 +89,8 @@ export interface PortEnv {
     isPlain: boolean;
     /** A warning that lists the parameters that the route ignores. `respond` adds it to the warnings. */
     queryWarning?: string | undefined;
+    /** Releases the memory that is reserved for the parsed body. */
+    endTurn?: EndTurn | undefined;
     /** Resolves when a streamed response has ended, to the status for the metrics. */
     streamed?: Promise<number> | undefined;
   };

@@ -1,7 +1,7 @@
 import { type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
 import { type StatusChecked, withStatus } from '../http/problem-status.ts';
 import { finish } from '../steps.ts';
-import { findShapeExcess } from './json-shape.ts';
+import { measureShape } from './json-shape.ts';
 
 /** A number that a double can't represent with the same digits, such as `1.10` or an ID of 19 digits. */
 export class SentNumber {
@@ -28,8 +28,8 @@ export type JsonValue = JsonScalar | readonly JsonValue[] | JsonObject;
 
 /** Parses a body as JSON. If a key occurs twice, the last value is used. */
 export function parseJson(text: string): Checked<JsonValue> {
-  const excess = finish(findShapeExcess(text, ANY_SIZE));
-  return excess === null ? parseAtOnce(text) : refuse(excess);
+  const shape = finish(measureShape(text, ANY_SIZE));
+  return shape.type === 'ok' ? parseAtOnce(text) : shape;
 }
 
 /** `parseJson` as the package exports it: a problem also has the deprecated `status`. */

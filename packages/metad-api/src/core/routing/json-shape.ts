@@ -1,4 +1,4 @@
-import { badRequest, type Problem, tooLarge } from '../http/problem.ts';
+import { badRequest, type Checked, ok, type Refused, refuse, tooLarge } from '../http/problem.ts';
 import { DEFAULT_METAD_SETTINGS } from '../settings.ts';
 import { MAX_STEP_CHARACTERS, type Steps } from '../steps.ts';
 
@@ -33,34 +33,52 @@ export function shapeLimits(
   return { maxValues: maxValues ?? 7 * leaves, maxBranches: 7 * leaves, maxItems: 2 * leaves };
 }
 
-/** Finds the first limit that a text exceeds, without parsing it. The text need not be valid JSON. */
-export function* findShapeExcess(
+export interface Shape {
+  /** Scalars, objects and lists. */
+  readonly values: number;
+  /** How much longer the keys become when each value gets its full path, approximately. */
+  readonly pathCharacters: number;
+}
+
+/** Measures a text without parsing it, or finds the first limit that it exceeds. The text need not be valid JSON. */
+export function* measureShape(
   text: string,
   { maxValues, maxBranches, maxItems }: ShapeLimits,
-): Steps<Problem | null> {
+): Steps<Checked<Shape>> {
   const outerItems: number[] = [];
-  let [values, branches, items] = [1, 0, 1];
+  const outerPaths: number[] = [];
+  let [values, branches, items, key, path, pathCharacters] = [1, 0, 1, 0, 0, 0];
   for (let i = 0, stepEnd = MAX_STEP_CHARACTERS; i < text.length; i += 1) {
     const character = text.charCodeAt(i);
-    if (character === QUOTE) i = endOfString(text, i + 1);
-    else if (character === COMMA) {
+    if (character === QUOTE) {
+      key = endOfString(text, i + 1) - i;
+      i += key;
+    } else if (character === COMMA) {
+      key = 0;
+      pathCharacters += path;
       if (++values > maxValues) return tooMany(`the body has more than ${maxValues} values`);
       if (++items > maxItems) return tooMany(`an object or list has more than ${maxItems} members`);
     } else if (character === OPEN_BRACKET || character === OPEN_BRACE) {
       if (++branches > maxBranches) return tooMany(`the body has more than ${maxBranches} objects and lists`);
       if (outerItems.push(items) > MAX_DEPTH)
-        return badRequest(`the body is nested deeper than ${MAX_DEPTH} levels`);
+        return refuse(badRequest(`the body is nested deeper than ${MAX_DEPTH} levels`));
       items = 1;
-    } else if (character === CLOSE_BRACKET || character === CLOSE_BRACE) items = outerItems.pop() ?? 1;
+      outerPaths.push(path);
+      path += key;
+      key = 0;
+    } else if (character === CLOSE_BRACKET || character === CLOSE_BRACE) {
+      items = outerItems.pop() ?? 1;
+      path = outerPaths.pop() ?? 0;
+    }
     if (i < stepEnd) continue;
     stepEnd = i + MAX_STEP_CHARACTERS;
     yield;
   }
-  return null;
+  return ok({ values: values + branches, pathCharacters });
 }
 
-function tooMany(fault: string): Problem {
-  return tooLarge(`${fault}; send several requests`);
+function tooMany(fault: string): Refused {
+  return refuse(tooLarge(`${fault}; send several requests`));
 }
 
 /** Returns the position of the quote that ends a string, or the end of the text. `start` is after the opening quote. */

@@ -1,12 +1,10 @@
 import { type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
 import { MAX_STEP_CHARACTERS, StepMeter, type Steps } from '../steps.ts';
 import { type JsonScalar, type JsonValue, parseAtOnce, SentNumber } from './json-body.ts';
-import { endOfString, findShapeExcess, type ShapeLimits } from './json-shape.ts';
+import { endOfString } from './json-shape.ts';
 
-/** Parses like `parseJson`, but in steps. With megabytes of short keys, `JSON.parse` would delay all other requests. */
-export function* parseInSteps(text: string, limits: ShapeLimits): Steps<Checked<JsonValue>> {
-  const excess = yield* findShapeExcess(text, limits);
-  if (excess !== null) return refuse(excess);
+/** Parses a text whose shape has been checked, in steps. With megabytes of short keys, `JSON.parse` would delay all other requests. */
+export function* parseInSteps(text: string): Steps<Checked<JsonValue>> {
   if (text.length <= MAX_STEP_CHARACTERS) return parseAtOnce(text);
   const tokens = new Tokens(text);
   try {

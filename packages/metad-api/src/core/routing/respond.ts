@@ -2,7 +2,7 @@ import type { StatusCode } from 'hono/utils/http-status';
 import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts';
 import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { MAX_PAUSE_MS } from '../http/node-http.ts';
-import { type Problem, STATUS_OF } from '../http/problem.ts';
+import { isShedWrite, type Problem, STATUS_OF } from '../http/problem.ts';
 import { FREE_BYTES } from '../http/transfers.ts';
 import { addWarning } from '../http/warning-list.ts';
 import { nextTurn } from '../steps.ts';
@@ -49,6 +49,7 @@ function responseOf(
 }
 
 function render(c: PortContext, problem: Problem): Answer {
+  c.get('exchange').isShed = isShedWrite(problem);
   return c
     .get('port')
     .problems.render(problem, { basePath: c.get('endpoint').basePath, form: c.get('form') });

@@ -5,13 +5,11 @@ import { mappingTree } from '../../../src/core/manage/commands/mapping-tree.ts';
 import { setRules } from '../../../src/core/manage/commands/rule-commands.ts';
 import { WriteSize } from '../../../src/core/manage/commands/write-size.ts';
 import { parseJson, SentNumber } from '../../../src/core/routing/json-body.ts';
-import { shapeLimits } from '../../../src/core/routing/json-shape.ts';
 import { parseInSteps } from '../../../src/core/routing/large-json.ts';
 import { DEFAULT_METAD_SETTINGS as SETTINGS } from '../../../src/core/settings.ts';
 import { finish, MAX_STEP_CHARACTERS, StepMeter } from '../../../src/core/steps.ts';
 
-const parseLarge = (text: string) =>
-  finish(parseInSteps(' '.repeat(MAX_STEP_CHARACTERS + 1) + text, shapeLimits({})));
+const parseLarge = (text: string) => finish(parseInSteps(' '.repeat(MAX_STEP_CHARACTERS + 1) + text));
 const shown = (parsed: ReturnType<typeof parseJson>) =>
   parsed.type === 'ok' ? JSON.stringify(parsed.value) : parsed.problem.reason;
 
@@ -59,7 +57,7 @@ test('large documents are parsed and converted in many steps', () => {
     Object.fromEntries(Array.from({ length: 10_000 }, (_, i) => [`10.0.${i >> 8}.${i & 255}`, value]));
   const mappings = byHost({ node: '/a' });
   for (const steps of [
-    parseInSteps(JSON.stringify(mappings), shapeLimits({})),
+    parseInSteps(JSON.stringify(mappings)),
     dataTree(SETTINGS).leavesOf('/', mappings, new WriteSize(SETTINGS)),
     mappingTree(SETTINGS).leavesOf('/', mappings, new WriteSize(SETTINGS)),
     setRules(byHost([{ path: '/a' }]), SETTINGS, new StepMeter()),

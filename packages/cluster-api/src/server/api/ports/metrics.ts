@@ -34,6 +34,7 @@ const BATCH_REQUESTS = 256;
 export class RequestMetrics extends MetricRegistry {
   readonly #count: Counter<'app' | 'route' | 'method' | 'status'>;
   readonly #seconds: Histogram<'app' | 'route'>;
+  readonly #shedWrites: Counter<'route'>;
   readonly #batch: RequestReport[] = [];
 
   constructor(prefix: Prefix) {
@@ -52,9 +53,12 @@ export class RequestMetrics extends MetricRegistry {
       buckets: BUCKETS_SECONDS,
       ...common,
     });
+    const help = 'Writes that were refused because this node or the leader was overloaded.';
+    this.#shedWrites = this.counter(`${prefix}_writes_shed_total`, help, ['route']);
   }
 
   observe(report: RequestReport): void {
+    if (report.isShed) this.#shedWrites.inc({ route: report.route });
     if (this.#batch.push(report) >= BATCH_REQUESTS) this.#flush();
   }
 

@@ -13,6 +13,7 @@ import {
   accountOfPeer,
   FEW_VALUES,
   INTERNAL_ERROR,
+  isShedWrite,
   NodeExchange,
   parseJson,
   readBody,
@@ -49,8 +50,9 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
     const answer =
       'reason' in result ? problems.render(result, { basePath: WRITE_PATH, form: JSON_FORM }) : result;
     const { status } = answer;
+    exchange.isShed = 'reason' in result && isShedWrite(result);
     exchange.end(WRITE_PATH, status);
-    if (status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden)
+    if (exchange.isShed || status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden)
       exchange.audit({ name: identity.name, address: http.peerAddress ?? null, path: WRITE_PATH, status });
     http.answer(answer, exchange.requestId);
   };

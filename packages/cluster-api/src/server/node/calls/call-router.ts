@@ -31,7 +31,8 @@ export interface CallRouterOptions extends ForwarderOptions {
  * The path of a write:
  * 1. The HTTP thread, or `/write` on the cluster port, encodes the request as one command.
  * 2. This class gives it to `LeaderCalls`, directly or through `Forwarder` and the peer link.
- * 3. `LeaderCalls` checks the state's size limit and the disks, adds the cluster's time, and proposes the command.
+ * 3. `LeaderCalls` checks the state's size limit and the disks, waits until its backlog has capacity, adds the
+ *    cluster's time, and proposes the command.
  * 4. `Proposals` settles the call when the entry is applied.
  * 5. The node that the client has called responds after it has applied the entry too.
  */

@@ -7,6 +7,7 @@ import {
   type WriteCommand,
 } from '@metad/kv-store';
 import { idempotencyKeyOf, tagOf } from '@metad/kv-store/internal';
+import { WriteQueue } from '@metad/metad-api/internal';
 import { assert, EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
 import { isLargeCommand } from '../consensus/large-commands.ts';
@@ -27,7 +28,18 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   readonly votersShortOfSpace: (bytes: number) => readonly NodeId[];
   /** The feature level of this node's state. */
   readonly currentLevel: () => number;
+  /** Estimates the work of applying a command, in rows. Infinity for a large one. */
+  readonly rowsOf: (command: Uint8Array) => number;
+  /** Time limit of a write. It may spend half of that waiting for earlier writes to be applied. */
+  readonly proposeTimeoutMs: number;
 }
+
+/**
+ * The work of the writes that are proposed and not applied yet, in rows. A read barrier waits for that work, so a longer
+ * backlog would make all nodes stale at once. Only the leader's own progress is considered: a slow member falls behind,
+ * and throttles nobody.
+ */
+const BACKLOG = { capacity: 20_000, freeCost: 20 };
 
 type Proposal = Extract<Call, { type: 'propose' }>;
 
@@ -44,13 +56,19 @@ export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
   readonly #members: MemberCalls;
   readonly #tickets = new UsedTickets();
-  /** Size of the commands that are proposed and not applied yet. */
+  readonly #backlog: WriteQueue;
+  /** Size of the commands that wait in the backlog, or are proposed and not applied yet. */
   #openBytes = 0;
 
   constructor(options: LeaderCallsOptions) {
     this.#options = options;
     this.largeWrites = new LargeWrites(options);
     this.#members = new MemberCalls(options);
+    this.#backlog = new WriteQueue({
+      ...BACKLOG,
+      maxWaitMs: options.proposeTimeoutMs / 2,
+      after: (ms, action) => options.runtime.after(ms, action),
+    });
   }
 
   execute(call: Call): Promise<CallOutcome> {
@@ -121,7 +139,7 @@ export class LeaderCalls {
     const lackOfSpace = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;
     const proposal = { ...call, command };
     return lackOfSpace === null
-      ? this.#stampAndPropose(proposal)
+      ? this.#proposeInTurn(proposal)
       : this.#proposeOnlyIfRepeat(proposal, lackOfSpace);
   }
 
@@ -147,7 +165,29 @@ export class LeaderCalls {
     return isWithinQuota ? { type: 'disksFull', nodes } : { type: 'stateFull', maxBytes: quota.maxBytes };
   }
 
-  async #stampAndPropose({ command, ticket }: Proposal): Promise<CallOutcome> {
+  /** Proposes a write once the backlog has capacity for it. */
+  async #proposeInTurn(call: Proposal): Promise<CallOutcome> {
+    const { command } = call;
+    this.#openBytes += command.byteLength;
+    const turn = this.#backlog.enter(this.#rowsOf(command));
+    const endTurn = turn instanceof Promise ? await turn : turn;
+    const outcome = await (endTurn === null ? refuse({ type: 'overloaded' }) : this.#stampAndPropose(call));
+    endTurn?.();
+    this.#openBytes -= command.byteLength;
+    return outcome;
+  }
+
+  #rowsOf(command: Uint8Array): number {
+    const { node, rowsOf } = this.#options;
+    try {
+      return node.state.leader === node.id ? rowsOf(command) : 0;
+    } catch (error) {
+      node.fail(error);
+      return 0;
+    }
+  }
+
+  #stampAndPropose({ command, ticket }: Proposal): Promise<CallOutcome> {
     const { node, now } = this.#options;
     if (node.state.leader === node.id) {
       const time = now();
@@ -155,10 +195,7 @@ export class LeaderCalls {
       if (time === null) return refuse({ type: 'forwardToLeader', leader: null });
       stampWrite(command, { time, undoBytes: this.#undoBytes });
     }
-    this.#openBytes += command.byteLength;
-    const outcome = await node.propose(command, ticket);
-    this.#openBytes -= command.byteLength;
-    return outcome;
+    return node.propose(command, ticket);
   }
 
   /**
@@ -181,7 +218,7 @@ export class LeaderCalls {
     const refusal: CallOutcome = { type: 'refused', error };
     const key = idempotencyKeyOf(call.command);
     if (key === '') return refusal;
-    if (node.hasRequest(key, now() ?? 0)) return this.#stampAndPropose(call);
+    if (node.hasRequest(key, now() ?? 0)) return this.#proposeInTurn(call);
     // The first request may be in the log and not applied yet.
     const isApplied = await node.appliedHere(node.status().lastLog.index);
     if (!isApplied)
@@ -189,7 +226,7 @@ export class LeaderCalls {
         type: 'unknown',
         message: 'an earlier request with this idempotency key may still be in progress',
       };
-    return node.hasRequest(key, now() ?? 0) ? this.#stampAndPropose(call) : refusal;
+    return node.hasRequest(key, now() ?? 0) ? this.#proposeInTurn(call) : refusal;
   }
 }
 

@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isFull, type Store } from '@metad/kv-store';
 import type { PreviewOptions } from '@metad/kv-store/internal';
 import type { PreviewOutcome } from '@metad/metad-api';
+import { shedWrite } from '@metad/metad-api/internal';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 import { problemOf } from './problem.ts';
 
-/** Maximum number of previews that run or wait. More are refused. */
+/** Maximum number of previews that run or wait. More are refused. `Transfers.parsed` limits their memory. */
 const MAX_OPEN = 64;
-const MAX_OPEN_BYTES = 64 * 1024 * 1024;
 /**
  * Limits of the pause after a preview. This node applies no entries during a preview, so the next preview waits as long
  * as the last one took, and the entries get that time. A pause of up to `min` is skipped. A pause lasts at most `max`,
@@ -21,7 +21,6 @@ export class Previews {
   readonly #store: Store;
   readonly #calls: Pick<LeaderCalls, 'admit'>;
   #open = 0;
-  #openBytes = 0;
   /** Resolves when the next preview may begin. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
@@ -31,14 +30,9 @@ export class Previews {
   }
 
   async run(command: Uint8Array, options: PreviewOptions = {}): Promise<PreviewOutcome> {
-    if (this.#open >= MAX_OPEN || (this.#open > 0 && this.#openBytes + command.byteLength > MAX_OPEN_BYTES))
-      return {
-        type: 'refused',
-        reason: 'overloaded',
-        message: 'too many previews (dry runs of writes) are waiting: try again later',
-      };
+    if (this.#open >= MAX_OPEN)
+      return { type: 'refused', ...shedWrite('too many previews (dry runs of writes) are waiting') };
     this.#open += 1;
-    this.#openBytes += command.byteLength;
     const started = this.#last.then(() => performance.now());
     const outcome = started.then(() => this.#try(command, options)).catch(refusalFor);
     this.#last = Promise.all([started, outcome]).then(([at]) =>
@@ -48,7 +42,6 @@ export class Previews {
       return await outcome;
     } finally {
       this.#open -= 1;
-      this.#openBytes -= command.byteLength;
     }
   }
 

@@ -1,4 +1,5 @@
 import { type Problem, unknownOutcome } from '@metad/metad-api';
+import { shedWrite } from '@metad/metad-api/internal';
 import { unreachable } from '@metad/raft-core';
 import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
 
@@ -25,7 +26,7 @@ function refusalProblem(error: CallError): Problem {
       return { reason: 'noLeader', message, details: { leader } };
     }
     case 'overloaded':
-      return { reason: 'overloaded', message: 'too many writes are in flight: try again later' };
+      return shedWrite('too many writes are in flight');
     case 'tooLarge': {
       const message = `the request is too large for one log entry (at most ${error.maxBytes} bytes)`;
       return { reason: 'tooLarge', message };

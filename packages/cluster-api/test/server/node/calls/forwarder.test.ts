@@ -42,6 +42,8 @@ function callsOf({ node, store }: Member): LeaderCalls {
     node,
     transport: { identify: () => Promise.resolve({ type: 'failed', reason: 'not used' }) },
     clusterId: () => 'test',
+    rowsOf: () => 1,
+    proposeTimeoutMs: 5000,
     maxEntryBytes: 2 ** 20,
     quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 2 ** 30, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,

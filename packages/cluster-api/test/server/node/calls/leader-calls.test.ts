@@ -1,7 +1,7 @@
-import { type Command, decodeCommand, encodeCommand, StateDatabase, writeOf } from '@metad/kv-store';
+import { type Command, decodeCommand, encodeCommand, StateDatabase, version, writeOf } from '@metad/kv-store';
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { LeaderCalls } from '../../../../src/server/node/calls/leader-calls.ts';
+import { LeaderCalls, type LeaderCallsOptions } from '../../../../src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../../src/server/node/calls/state-quota.ts';
 import type { IdentifyOutcome } from '../../../../src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
@@ -48,7 +48,7 @@ function execute(call: Call, on: Member = leader): Promise<CallOutcome> {
   return calls(on).execute(call);
 }
 
-function calls(on: Member): LeaderCalls {
+function calls(on: Member, more: Partial<LeaderCallsOptions> = {}): LeaderCalls {
   return new LeaderCalls({
     runtime: SYSTEM_RUNTIME,
     node: on.node,
@@ -57,6 +57,8 @@ function calls(on: Member): LeaderCalls {
         Promise.resolve(answers.get(addr) ?? { type: 'failed', reason: 'connection refused' }),
     },
     clusterId: () => 'test',
+    rowsOf: () => 1,
+    proposeTimeoutMs: 5000,
     maxEntryBytes: 1000,
     quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 100, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
@@ -67,6 +69,7 @@ function calls(on: Member): LeaderCalls {
     identifyTimeoutMs: 100,
     membershipPatienceTicks: 50,
     ...withoutLearners(on.node),
+    ...more,
   });
 }
 
@@ -507,5 +510,50 @@ describe('full disks', () => {
     });
     fullDisks = [];
     expect(await execute(call(put('second')))).toMatchObject({ type: 'done' });
+  });
+});
+
+describe('the backlog of writes', () => {
+  /** An undo is always large. */
+  const large = (): Call => ({
+    type: 'propose',
+    command: encodeCommand(
+      writeOf([{ type: 'undo', version: version(7), overwrites: false, exposes: false }]),
+    ),
+  });
+  const small = (): Call => ({
+    type: 'propose',
+    command: encodeCommand(writeOf([{ type: 'delete', tree: 'data', paths: ['/a'] }])),
+  });
+  const lastIndex = () => leader.node.status().lastLog.index;
+
+  /** The leader applies no large entry until `release` is called. */
+  function slowLeader(proposeTimeoutMs: number) {
+    const { state } = leader.store;
+    const applyLarge = state.applyLarge.bind(state);
+    const { promise, resolve: release } = Promise.withResolvers<void>();
+    state.applyLarge = (entry) => promise.then(() => applyLarge(entry));
+    return { release, slow: calls(leader, { rowsOf: (command) => state.rowsOf(command), proposeTimeoutMs }) };
+  }
+
+  test('holds a large write back until the previous one is applied, but not a small write', async () => {
+    const { slow, release } = slowLeader(600_000);
+    const before = lastIndex();
+    const outcomes = [large(), large(), small()].map((call) => slow.execute(call));
+    expect(lastIndex()).toBe(before + 2);
+    release();
+    expect(await Promise.all(outcomes)).toMatchObject(
+      [1, 3, 2].map((n) => ({ type: 'done', logId: { index: before + n } })),
+    );
+  });
+
+  test('refuses a write that has waited too long, and never appends it', async () => {
+    const { slow, release } = slowLeader(20);
+    const before = lastIndex();
+    const first = slow.execute(large());
+    expect(await slow.execute(large())).toEqual({ type: 'refused', error: { type: 'overloaded' } });
+    release();
+    await first;
+    expect(await slow.execute(large())).toMatchObject({ type: 'done', logId: { index: before + 2 } });
   });
 });

@@ -1,7 +1,7 @@
 import { isUndo, type Obstacle, type Operations, type Precondition, type Version } from '@metad/kv-store';
 import { dataPathOfCondition } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
-import { advised, atItem, type Problem, unknownOutcome } from '../../http/problem.ts';
+import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
 import { describeConflict } from './conflicts.ts';
 
@@ -37,7 +37,7 @@ export function problemOf(
     case 'undoRefused':
       return describeObstacle(outcome.obstacle, mayReadRules);
     case 'refused':
-      return { reason: outcome.reason, message: outcome.message };
+      return isShedWrite(outcome) ? outcome : { reason: outcome.reason, message: outcome.message };
     case 'unknown':
       return unknownOutcome(outcome.message);
     default:
