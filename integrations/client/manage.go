@@ -198,7 +198,7 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 		if left, ok := errors.AsType[replacedNode](err); ok {
 			index, replacement = left.replacement, left.replacement
 		} else if tried%len(nodes) == 0 {
-			Sleep(ctx, m.client.options.Backoff.After(tried/len(nodes)))
+			Sleep(ctx, max(m.client.options.Backoff.After(tried/len(nodes)), shortestRetryAfter(failures)))
 		}
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {

@@ -19,9 +19,10 @@ const hangUp = 0
 
 // scriptedNodes answer requests with the statuses of one list, and repeat its last one.
 type scriptedNodes struct {
-	mutex    sync.Mutex
-	statuses []int
-	isStale  bool
+	mutex      sync.Mutex
+	statuses   []int
+	isStale    bool
+	retryAfter string
 	// Each request's idempotency key, condition and body.
 	requests []string
 	targets  []string
@@ -52,6 +53,9 @@ func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
 			w.Header().Set("X-Metad-Version", "7")
 		}
 		w.Header().Set("X-Metad-Warning", `["careful"]`)
+		if s.retryAfter != "" {
+			w.Header().Set("Retry-After", s.retryAfter)
+		}
 		w.WriteHeader(status)
 		fmt.Fprintf(w, `{"message": "status %d"}`, status)
 	}))
@@ -85,6 +89,15 @@ func TestAllAttemptsOfAWriteAreEqual(t *testing.T) {
 	}
 	if len(nodes.requests) != 7 || len(slices.Compact(nodes.requests)) != 2 || !strings.HasSuffix(nodes.requests[0], `["6.json"]"b"`) {
 		t.Errorf("expected six equal attempts, and another key for the next write: %q", nodes.requests)
+	}
+}
+
+func TestAWriteRespectsRetryAfter(t *testing.T) {
+	nodes := scriptedNodes{statuses: []int{503, 200}, retryAfter: "1"}
+	manage := manageOf(t, time.Minute, nodes.start(t, "c"))
+	start := time.Now()
+	if _, err := manage.Write(t.Context(), someWrite); err != nil || time.Since(start) < time.Second {
+		t.Error("expected a success after a pause of a second:", err, time.Since(start))
 	}
 }
 

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // ErrUnknownOutcome marks the failure of a write that the cluster may have applied.
@@ -29,6 +31,8 @@ type Refusal struct {
 		Remedy string
 	}
 	isTransient bool
+	// retryAfter is the pause that the node has requested.
+	retryAfter time.Duration
 }
 
 func (r *Refusal) Error() string {
@@ -54,6 +58,10 @@ func refusalOf(r response) *Refusal {
 	if cause, isTaken := strings.CutSuffix(refusal.Message, olderTakeOverAdvice); isTaken && refusal.Details.Cause == "" {
 		refusal.Details.Cause, refusal.Details.Remedy = cause, "takeOver"
 	}
+	// A node never sends a date. One byte is enough for its pauses.
+	if seconds, err := strconv.ParseUint(r.header.Get("Retry-After"), 10, 8); err == nil {
+		refusal.retryAfter = time.Duration(seconds) * time.Second
+	}
 	switch r.status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
 		http.StatusServiceUnavailable, http.StatusGatewayTimeout:
@@ -62,6 +70,17 @@ func refusalOf(r response) *Refusal {
 		refusal.isTransient = r.header.Get("Retry-After") != ""
 	}
 	return refusal
+}
+
+// shortestRetryAfter returns the shortest pause that a node has requested, or 0 if none has.
+func shortestRetryAfter(failures []error) time.Duration {
+	var shortest time.Duration
+	for _, failure := range failures {
+		if refusal, ok := errors.AsType[*Refusal](failure); ok && refusal.retryAfter > 0 && (shortest == 0 || refusal.retryAfter < shortest) {
+			shortest = refusal.retryAfter
+		}
+	}
+	return shortest
 }
 
 // wrongNode is an endpoint that must not be used.

@@ -1,4 +1,4 @@
-import type { AttemptResult } from './answer.ts';
+import { type AttemptResult, problemDetailsOf } from './answer.ts';
 import { Attempts, type AttemptsOptions, READ_PATIENCE_MS, WRITE_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
@@ -31,6 +31,8 @@ export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf' | 'guar
    * apply one of them.
    */
   readonly refusesAll?: (error: MetadError) => boolean;
+  /** If set, it is called for each attempt that an overloaded cluster refuses, and the time limit then starts again. */
+  readonly onOverload?: (() => void) | undefined;
 }
 
 interface Failure {
@@ -43,25 +45,28 @@ interface Failure {
  * `isUnrepeatable`. Rejects with a `MetadError`, or with the reason of an aborted signal.
  */
 export async function call<T>(connection: Connection, plan: CallPlan<T>): Promise<T> {
-  const deadlineMs = performance.now() + plan.timeoutMs;
-  const search = { ...plan, deadlineMs, classify: (attempt: Attempt) => classify(attempt, plan) };
   // A short call keeps most of its time for the other nodes.
   const patienceMs = Math.min(plan.isWrite ? WRITE_PATIENCE_MS : READ_PATIENCE_MS, plan.timeoutMs / 4);
   const isIdempotent = !plan.isWrite || 'idempotency-key' in plan.outgoing.headers;
-  const attempts = new Attempts(connection, { ...plan, deadlineMs, patienceMs, isIdempotent });
+  const timed = { ...plan, deadlineMs: performance.now() + plan.timeoutMs, patienceMs, isIdempotent };
+  const attempts = new Attempts(connection, timed);
+  const classifyAttempt = (attempt: Attempt) => classify(attempt, plan);
   if (plan.choosesNode) await attempts.chooseNode();
   let failures = 0;
   let mayHaveApplied = false;
   let reported: Failure | null = null;
   for (;;) {
-    const leftMs = deadlineMs - performance.now();
+    const leftMs = timed.deadlineMs - performance.now();
     const sent = await attempts.send().catch((error: unknown) => {
       // The guard's refusal of this node says nothing about the earlier attempts.
       const isAborted = connection.signals(plan.signal).some(({ aborted }) => aborted);
       throw mayHaveApplied && reported !== null && !isAborted ? givenUp(reported, true) : error;
     });
     mayHaveApplied ||= plan.isWrite && attempts.hasHedged;
-    const { attempt, outcome } = await preferCurrent(connection, sent, search);
+    const { attempt, outcome } = await preferCurrent(connection, sent, {
+      ...timed,
+      classify: classifyAttempt,
+    });
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') {
       const coversAllAttempts = plan.refusesAll?.(outcome.error) ?? false;
@@ -75,6 +80,10 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
         true,
         'the change may have been made, so the request is not repeated (check the result before you retry)',
       );
+    if (plan.onOverload !== undefined && isOverload(attempt)) {
+      timed.deadlineMs = performance.now() + plan.timeoutMs;
+      plan.onOverload();
+    }
     failures += 1;
     connection.moveOn(attempt);
     const pauseMs = connection.pauseMs(failures);
@@ -85,7 +94,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
       reported?.attempt.isDoubtedDenial && attempt.result.type === 'failed';
     if (reported === null || attempt.isDoubtedDenial || !(wasCutShort || attempt.wasSkipped || isCovered))
       reported = { attempt, reason: outcome.reason };
-    if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
+    if (performance.now() + pauseMs >= timed.deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));
   }
 }
@@ -93,6 +102,10 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
 function classify<T>({ result }: Attempt, plan: CallPlan<T>): AttemptResult<T> {
   if (result.type === 'answer') return plan.classify(result);
   return { type: 'failed', reason: result.reason, mayHaveApplied: result.mayHaveArrived };
+}
+
+function isOverload({ result }: Attempt): boolean {
+  return result.type === 'answer' && problemDetailsOf(result)?.remedy === 'retryLater';
 }
 
 function afterAttempts(error: MetadError, mayHaveApplied: boolean): MetadError {

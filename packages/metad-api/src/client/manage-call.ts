@@ -47,6 +47,8 @@ export interface ManageConnectionOptions extends ConnectionOptions {
   readonly beforeWrite?: (() => Promise<void>) | undefined;
   /** @internal For metadctl: the same before each attempt, with its node. It does not run with one endpoint. */
   readonly beforeWriteTo?: CallPlan<unknown>['guard'];
+  /** @internal For metadctl: see `CallPlan`. It does not apply to a call with its own `timeoutMs`. */
+  readonly onOverload?: CallPlan<unknown>['onOverload'];
 }
 
 export interface ManageReadOptions extends CallOptions {
@@ -138,8 +140,17 @@ export class ManageCalls {
   readonly #author: string | undefined;
   readonly #beforeWrite: (() => Promise<void>) | undefined;
   readonly #beforeWriteTo: ManageConnectionOptions['beforeWriteTo'];
+  readonly #onOverload: ManageConnectionOptions['onOverload'];
 
-  constructor({ token, author, beforeWrite, beforeWriteTo, headers, ...options }: ManageConnectionOptions) {
+  constructor({
+    token,
+    author,
+    beforeWrite,
+    beforeWriteTo,
+    onOverload,
+    headers,
+    ...options
+  }: ManageConnectionOptions) {
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#connection = new Connection(
       { ...options, headers: { ...headers, ...authorization } },
@@ -151,6 +162,7 @@ export class ManageCalls {
     this.#author = author;
     this.#beforeWrite = beforeWrite;
     this.#beforeWriteTo = beforeWriteTo;
+    this.#onOverload = onOverload;
   }
 
   get version(): number {
@@ -321,6 +333,7 @@ export class ManageCalls {
       ...(isGuarded ? { choosesNode: true, guard } : {}),
       outgoing: { ...outgoing, timeLimitMs: attemptTimeoutMs },
       timeoutMs: options.timeoutMs ?? this.#timeoutMs,
+      onOverload: options.timeoutMs === undefined ? this.#onOverload : undefined,
       signal: options.signal,
     });
   }

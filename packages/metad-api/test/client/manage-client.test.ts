@@ -298,3 +298,33 @@ test('the preview of an erase fails as a read does, without an unknown outcome',
   const error = await failure(clientOf([node.url], ONE_ROUND).previewErase('/a'));
   expect(error).toMatchObject({ kind: 'unavailable', mayHaveApplied: false });
 });
+
+describe('a write to an overloaded cluster', () => {
+  const TIMEOUT_MS = 2000;
+
+  /** Refuses writes for longer than the time limit of the client. */
+  function overloadedNode(): Promise<StubNode> {
+    const until = performance.now() + 1.25 * TIMEOUT_MS;
+    return StubNode.start((_, response) => {
+      if (performance.now() > until) return show(response, 12, OK);
+      response
+        .writeHead(503)
+        .end(JSON.stringify({ message: 'busy', details: { cause: 'busy', remedy: 'retryLater' } }));
+    });
+  }
+
+  test('fails at a time limit of its own, even in metadctl', async () => {
+    const client = clientOf([(await overloadedNode()).url], { onOverload: () => undefined });
+    const { message } = await failure(client.data.merge('/a', 'b', { timeoutMs: TIMEOUT_MS / 10 }));
+    expect(message).toContain('no node completed the call in time');
+  });
+
+  test('of metadctl is repeated with the same key until it succeeds', async () => {
+    const node = await overloadedNode();
+    let refusals = 0;
+    const client = clientOf([node.url], { timeoutMs: TIMEOUT_MS, onOverload: () => void refusals++ });
+    expect(await client.data.merge('/a', 'b')).toMatchObject({ version: 12 });
+    expect(refusals).toBe(node.received.length - 1);
+    expect(new Set(node.received.map(({ headers }) => headers['idempotency-key'])).size).toBe(1);
+  });
+});

@@ -178,6 +178,12 @@ export async function withConnection<T>(
   const signal = interruption();
   const probes = openEach(ONE_ATTEMPT);
   const sameCluster = guardWrites(probes, signal, times);
+  const warn = (text: string) => void process.stderr.write(`metadctl: warning: ${printable(text)}\n`);
+  let hasMetOverload = false;
+  const onOverload = () => {
+    if (!hasMetOverload) warn('the cluster is overloaded with writes; retrying until it accepts this one');
+    hasMetOverload = true;
+  };
   let hasSentWrite = false;
   const guards = {
     ...sameCluster,
@@ -195,13 +201,13 @@ export async function withConnection<T>(
       if (formatted !== '') print(formatted);
     };
     return await act({
-      client: open(guards),
+      client: open({ ...guards, onOverload }),
       eachNode: ({ retries } = { retries: true }) => openEach({ ...guards, ...(!retries && ONE_ATTEMPT) }),
       probeEndpoints: () => probeEndpoints(probes, { signal, timeoutMs: times.statusMs }),
       signal,
       output,
       print,
-      warn: (text) => process.stderr.write(`metadctl: warning: ${printable(text)}\n`),
+      warn,
       isOutputClosed,
       show,
     });
