@@ -33,6 +33,7 @@ export const SHORT_PASS = {
   alone: [
     'test/e2e/api/undo.test.ts',
     'test/e2e/failures/read-flood.test.ts',
+    'test/e2e/failures/write-flood.test.ts',
     'test/faults/lagging-learner.test.ts',
     'test/faults/narrow-links.test.ts',
   ],
