@@ -152,7 +152,7 @@ async function replicate(
   const versionBefore = parts.replica.version();
   const outcome = await parts.replica.propose(command);
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
-  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
+  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules, parts.feed);
   const { version, repeated, isFinal } = outcome;
   if (plan.document !== undefined)
     return documentAnswer(plan.document, form, {
