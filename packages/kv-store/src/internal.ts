@@ -47,7 +47,7 @@ export {
 } from './apply/settings/rejoin-records.ts';
 export * from './commands/admin.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
-export { idempotencyKeyOf } from './commands/command-codec.ts';
+export { idempotencyKeyOf, isSlowToDecode } from './commands/command-codec.ts';
 export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
   ASSIGNMENTS_LEVEL,
@@ -101,6 +101,7 @@ export {
 } from './files/durable-file.ts';
 export { replayDirectory } from './replay-directory.ts';
 export type { ClientKind } from './state/grant-texts.ts';
+export { isDecodable } from './state/large-jobs.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';

@@ -148,11 +148,11 @@ export function idempotencyKeyOf(command: Uint8Array): string {
 const MAX_QUICK_ITEMS = 40_000;
 
 /** Whether the bytes are a write with very many items, such as 20,000 values. Does not decode the write. */
-export function isSlowToDecode(bytes: Uint8Array): boolean {
-  if (bytes.byteLength <= MAX_QUICK_ITEMS) return false;
+export function isSlowToDecode(bytes: Uint8Array, maxItems = MAX_QUICK_ITEMS): boolean {
+  if (bytes.byteLength <= maxItems) return false;
   const write = bytes[0] === TAGGED_FORMAT ? untagged(bytes) : bytes;
   const [format = BARE_FORMAT] = write;
-  return levelOfFormat(format) !== undefined && exceedsItems(write, fieldsOffset(format), MAX_QUICK_ITEMS);
+  return levelOfFormat(format) !== undefined && exceedsItems(write, fieldsOffset(format), maxItems);
 }
 
 function unpack(bytes: Uint8Array, start: number, maxDepth: number): unknown {

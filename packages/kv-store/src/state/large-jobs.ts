@@ -15,6 +15,17 @@ export interface ApplyInput {
   readonly limits: StateLimits;
 }
 
+/** Input of the apply worker when it only tries to decode a command. */
+export interface DecodeInput {
+  readonly command: Uint8Array;
+}
+
+/** Whether this release can decode a command. It does not block this thread, for a command that `isSlowToDecode`. */
+export function isDecodable(command: Uint8Array): Promise<boolean> {
+  const input: DecodeInput = { command: new Uint8Array(command) };
+  return runInWorker({ caller: import.meta.url, name: 'apply-worker', input }, new AbortController().signal);
+}
+
 /**
  * Runs a large entry (see `CommandApplier.isLarge`), or the preview (dry run) of a large write, in a worker thread, one
  * at a time, so that the consensus thread can keep sending heartbeats. The worker writes to state.db on its own

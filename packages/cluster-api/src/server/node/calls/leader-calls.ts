@@ -6,7 +6,7 @@ import {
   stampWrite,
   type WriteCommand,
 } from '@metad/kv-store';
-import { idempotencyKeyOf, tagOf } from '@metad/kv-store/internal';
+import { idempotencyKeyOf, isDecodable, isSlowToDecode, tagOf } from '@metad/kv-store/internal';
 import { WriteQueue } from '@metad/metad-api/internal';
 import { assert, EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
@@ -40,6 +40,10 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
  * and throttles nobody.
  */
 const BACKLOG = { capacity: 20_000, freeCost: 20 };
+/** A write that takes this part of the time limit is followed by an equal pause. The next write can outwait that pause. */
+const PAUSE_PART = 0.4;
+/** A forwarded write with fewer items, about 50,000 values, is decoded in less time than a worker needs to start. */
+const MAX_CHECKED_ITEMS = 100_000;
 
 type Proposal = Extract<Call, { type: 'propose' }>;
 
@@ -57,6 +61,8 @@ export class LeaderCalls {
   readonly #members: MemberCalls;
   readonly #tickets = new UsedTickets();
   readonly #backlog: WriteQueue;
+  /** Lets one worker at a time check a forwarded write. */
+  readonly #checks: WriteQueue;
   /** Size of the commands that wait in the backlog, or are proposed and not applied yet. */
   #openBytes = 0;
 
@@ -64,10 +70,13 @@ export class LeaderCalls {
     this.#options = options;
     this.largeWrites = new LargeWrites(options);
     this.#members = new MemberCalls(options);
-    this.#backlog = new WriteQueue({
-      ...BACKLOG,
-      maxWaitMs: options.proposeTimeoutMs / 2,
-      after: (ms, action) => options.runtime.after(ms, action),
+    const after = (ms: number, action: () => void) => options.runtime.after(ms, action);
+    this.#backlog = new WriteQueue({ ...BACKLOG, maxWaitMs: options.proposeTimeoutMs / 2, after });
+    this.#checks = new WriteQueue({
+      capacity: 1,
+      freeCost: 0,
+      maxWaitMs: options.proposeTimeoutMs / 4,
+      after,
     });
   }
 
@@ -85,14 +94,10 @@ export class LeaderCalls {
    */
   executeForwarded(call: Call): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call);
-    const { id, state } = this.#options.node;
+    if (tagOf(call.command) !== null) return this.#refuseUndecodable();
+    if (isSlowToDecode(call.command, MAX_CHECKED_ITEMS)) return this.#checkInWorker(call);
     const command = readCommand(call.command);
-    if (command === null || tagOf(call.command) !== null) {
-      return refuse({
-        type: 'conflict',
-        message: `node ${id} cannot decode the forwarded write, probably because it runs an older release: upgrade that node`,
-      });
-    }
+    if (command === null) return this.#refuseUndecodable();
     if (command.type === 'setFeatureLevel') {
       return refuse({ type: 'conflict', message: 'only the leader itself may raise the feature level' });
     }
@@ -100,6 +105,28 @@ export class LeaderCalls {
       return refuse({ type: 'conflict', message: 'only the leader itself may start a consistency check' });
     if (command.type === 'renewVersion')
       return refuse({ type: 'conflict', message: 'only the leader itself may force a new data version' });
+    return this.#proposeForwarded(call);
+  }
+
+  /** Decoding several large writes in this thread would delay the heartbeats for long enough to cause an election. */
+  async #checkInWorker(call: Proposal): Promise<CallOutcome> {
+    const endTurn = await this.#checks.enter(1);
+    if (endTurn === null) return refuse({ type: 'overloaded' });
+    const [check] = await Promise.allSettled([isDecodable(call.command).finally(endTurn)]);
+    // A thread may fail to start while the machine is short of memory.
+    if (check.status === 'rejected') return refuse({ type: 'overloaded' });
+    return check.value ? this.#proposeForwarded(call) : this.#refuseUndecodable();
+  }
+
+  #refuseUndecodable(): Promise<CallOutcome> {
+    return refuse({
+      type: 'conflict',
+      message: `node ${this.#options.node.id} cannot decode the forwarded write, probably because it runs an older release: upgrade that node`,
+    });
+  }
+
+  #proposeForwarded(call: Proposal): Promise<CallOutcome> {
+    const { id, state } = this.#options.node;
     const { ticket } = call;
     if (ticket === undefined) return this.#propose(call).then(withoutMembership);
     // A ticket lets the sender repeat a write safely. It is valid in one term only, and is executed once.
@@ -169,12 +196,25 @@ export class LeaderCalls {
   async #proposeInTurn(call: Proposal): Promise<CallOutcome> {
     const { command } = call;
     this.#openBytes += command.byteLength;
-    const turn = this.#backlog.enter(this.#rowsOf(command));
-    const endTurn = turn instanceof Promise ? await turn : turn;
+    const rows = this.#rowsOf(command);
+    const turn = this.#backlog.enter(rows);
+    const begun = turn instanceof Promise ? await turn : turn;
+    const endTurn = begun !== null && rows === Infinity ? this.#withPause(begun) : begun;
     const outcome = await (endTurn === null ? refuse({ type: 'overloaded' }) : this.#stampAndPropose(call));
     endTurn?.();
     this.#openBytes -= command.byteLength;
     return outcome;
+  }
+
+  /**
+   * Delays the end of a large write's turn if the write takes long. The nodes then have time to pass their read barriers
+   * and their readiness probes before the next large write.
+   */
+  #withPause(endTurn: () => void): () => void {
+    const { runtime, proposeTimeoutMs } = this.#options;
+    const pauseMs = proposeTimeoutMs * PAUSE_PART;
+    const slowAt = runtime.now() + pauseMs;
+    return () => (runtime.now() > slowAt ? void runtime.after(pauseMs, endTurn) : endTurn());
   }
 
   #rowsOf(command: Uint8Array): number {

@@ -547,8 +547,29 @@ describe('the backlog of writes', () => {
     );
   });
 
+  test('pauses after a large write that has taken long', async () => {
+    let time = 0;
+    const timers = new Map<number, () => void>();
+    const after = (ms: number, action: () => void) => {
+      timers.set(ms, action);
+      return { cancel: () => timers.delete(ms) };
+    };
+    const slow = calls(leader, {
+      rowsOf: () => Infinity,
+      runtime: { ...SYSTEM_RUNTIME, now: () => time, after },
+    });
+    const [first, second] = [slow.execute(small()), slow.execute(small())];
+    const index = lastIndex();
+    time = 2001;
+    await first;
+    await leader.node.readBarrier();
+    expect(lastIndex()).toBe(index);
+    timers.get(2000)?.();
+    expect(await second).toMatchObject({ type: 'done' });
+  });
+
   test('refuses a write that has waited too long, and never appends it', async () => {
-    const { slow, release } = slowLeader(20);
+    const { slow, release } = slowLeader(200);
     const before = lastIndex();
     const first = slow.execute(large());
     expect(await slow.execute(large())).toEqual({ type: 'refused', error: { type: 'overloaded' } });
@@ -556,4 +577,15 @@ describe('the backlog of writes', () => {
     await first;
     expect(await slow.execute(large())).toMatchObject({ type: 'done', logId: { index: before + 2 } });
   });
+});
+
+test('a forwarded write of many values is checked in a worker, and refused if it is invalid', async () => {
+  const leaves = Array.from({ length: 51_000 }, (_, i) => [`/many/${i}`, 'x'] as const);
+  const command = Buffer.from(encodeCommand(writeOf([{ type: 'merge', tree: 'data', leaves }])));
+  const invalid = Buffer.from(command);
+  invalid.write('//', invalid.lastIndexOf('/many'));
+  const forward = (bytes: Uint8Array) =>
+    calls(leader, { maxEntryBytes: 1e6 }).executeForwarded({ type: 'propose', command: bytes });
+  expect(await forward(invalid)).toMatchObject({ type: 'refused', error: { type: 'conflict' } });
+  expect(await forward(command)).toMatchObject({ type: 'done' });
 });
