@@ -211,8 +211,13 @@ const LOAD: readonly Row[] = [
   ],
   [
     'total size of large responses waiting to be sent',
-    size('metad-api/core/http/transfers', 'MAX_SENT_BYTES'),
+    `${size('metad-api/core/http/transfers', 'MAX_SENT_BYTES')}, or a quarter of the memory if that is less`,
     '429 or 503',
+  ],
+  [
+    'large reads that wait to begin',
+    `${count('metad-api/core/read/long-reads', 'MAX_QUEUED')}, each for ${time('metad-api/core/read/cached-reader', 'MAX_DELAY_MS')}`,
+    '[429 or 503](#too-many-large-reads)',
   ],
   ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
   [

@@ -33,7 +33,7 @@ export { isAmong, PrefixSet } from './core/http/prefix-set.ts';
 export { INTERNAL_ERROR, isShedWrite, shedWrite } from './core/http/problem.ts';
 export { readRange } from './core/http/range.ts';
 export { readBody } from './core/http/read-body.ts';
-export { MAX_PARSED_BYTES } from './core/http/transfers.ts';
+export { MAX_PARSED_BYTES, MAX_SENT_BYTES } from './core/http/transfers.ts';
 export { warningHeaders } from './core/http/warning-list.ts';
 export { WriteQueue } from './core/http/write-queue.ts';
 export { HEALTH, UP } from './core/manage/routes/node-routes.ts';

@@ -113,6 +113,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
     transfers: new Transfers({
       maxReceivedBytes: settings.maxBodiesBytes,
       maxParsedBytes: settings.maxParsedBytes,
+      maxSentBytes: settings.maxSentBytes,
     }),
   };
 }

@@ -27,6 +27,8 @@ export interface MetadSettings {
   readonly maxBodiesBytes: number;
   /** Maximum memory for the large writes that are parsed and in progress. Default: 48 MiB. */
   readonly maxParsedBytes?: number;
+  /** Maximum memory for large responses that clients have not read yet. Default: 256 MiB. */
+  readonly maxSentBytes?: number;
   readonly maxValueBytes: number;
   /** Maximum number of values in one write. */
   readonly maxLeaves: number;

@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os';
-import { MAX_PARSED_BYTES } from '@metad/metad-api/internal';
+import { MAX_PARSED_BYTES, MAX_SENT_BYTES } from '@metad/metad-api/internal';
 
 const MIB = 1024 ** 2;
 
@@ -12,6 +12,7 @@ const MAX_DEFAULT_BYTES = 160 * MIB;
  */
 const DEFAULT_PART = 1 / 4;
 const PARSED_WRITES_PART = 1 / 16;
+const UNSENT_RESPONSES_PART = 1 / 4;
 
 /**
  * Estimated size of one cached client: its owner, and its entitlement (its mapping and access rules, compiled) with a few
@@ -31,6 +32,11 @@ export function defaultCacheBytes(): number {
 /** The memory for parsed writes. See `Transfers.parsed`. */
 export function parsedWriteBytes(): number {
   return Math.min(Math.floor(readMemoryLimit() * PARSED_WRITES_PART), MAX_PARSED_BYTES);
+}
+
+/** The memory for responses that clients have not read yet. See `Transfers.sent`. */
+export function unsentResponseBytes(): number {
+  return Math.min(Math.floor(readMemoryLimit() * UNSENT_RESPONSES_PART), MAX_SENT_BYTES);
 }
 
 export interface CacheSizes {

@@ -5,7 +5,7 @@ import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-c
 import type { ListenAddress, NetworkListener } from '../../common/values/address.ts';
 import type { Invitation } from '../invitations/invitation-text.ts';
 import { SYSTEM_RUNTIME } from '../process/runtime.ts';
-import { cacheSizes, parsedWriteBytes } from './cache-sizes.ts';
+import { cacheSizes, parsedWriteBytes, unsentResponseBytes } from './cache-sizes.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import type { Settings } from './settings.ts';
 import type { TlsConfig } from './tls.ts';
@@ -190,6 +190,7 @@ export function metadSettings({
     maxBodyBytes: limits.maxBodyBytes,
     maxBodiesBytes: limits.maxUncommittedBytes,
     maxParsedBytes: parsedWriteBytes(),
+    maxSentBytes: unsentResponseBytes(),
     maxValueBytes: limits.maxValueBytes,
     maxLeaves: limits.maxLeaves,
     maxPathDepth: limits.maxPathDepth,

@@ -12,8 +12,9 @@ export function auditLog(logger: Logger): (entry: AuditEntry) => void {
   const limit = new LogLimit(logger);
   return ({ isShed, ...audit }) => {
     if (isShed) {
-      if (limit.allows(`overloaded: ${audit.name ?? 'unknown'}`))
-        logger.warn({ request: audit }, 'refused a write because of overload; the client may retry it');
+      const kind = audit.app === 'metadata' ? 'read' : 'write';
+      if (limit.allows(`overloaded ${kind}: ${audit.name ?? 'unknown'}`))
+        logger.warn({ request: audit }, `refused a ${kind} because of overload; the client may retry it`);
       return;
     }
     const isRefusal = REFUSED.has(audit.status);

@@ -15,7 +15,7 @@ export interface RequestReport {
   readonly requestId: string;
   /** On the metadata port: `ADDRESS` or `ADDRESS@NETWORK`, if the client is known. */
   readonly client?: string | undefined;
-  /** Set for a write that was refused because of overload. */
+  /** Set for a request that was refused because of overload. */
   readonly isShed?: true | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface AuditEntry {
   readonly path: string;
   readonly status: number;
   readonly requestId: string;
-  /** Set for a write that was refused because of overload. */
+  /** Set for a request that was refused because of overload. */
   readonly isShed?: true | undefined;
 }
 
@@ -64,7 +64,7 @@ export class Exchange {
   readonly requestId: string;
   /** Whether the request belongs in the audit log even if it succeeds. */
   isAudited = false;
-  /** Whether the request is a write that was refused because of overload. */
+  /** Whether the request was refused because of overload. */
   isShed = false;
   client: string | undefined;
   readonly #observer: Observer;

@@ -10,7 +10,8 @@ import { WriteQueue } from './write-queue.ts';
  */
 export const FREE_BYTES = 64 * 1024;
 
-const MAX_SENT_BYTES = 256 * 1024 * 1024;
+/** The memory for large responses that are being sent, unless the node has little memory. */
+export const MAX_SENT_BYTES = 256 * 1024 * 1024;
 
 /** The memory for the large writes that a thread has parsed, unless the node has little memory. */
 export const MAX_PARSED_BYTES = 48 * 1024 * 1024;
@@ -40,10 +41,18 @@ export class Transfers implements TransfersInUse {
   /** Admits the bodies in `received` to parsing, by the memory that they then take. See `parsedBytesOf`. */
   readonly parsed: WriteQueue;
   /** Bytes of responses that are being sent. */
-  readonly sent = new Budget({ things: 'bytes of unsent responses', limit: MAX_SENT_BYTES });
+  readonly sent: Budget;
   readonly #sending = new Map<Memory, Sending>();
 
-  constructor(options: { readonly maxReceivedBytes: number; readonly maxParsedBytes?: number | undefined }) {
+  constructor(options: {
+    readonly maxReceivedBytes: number;
+    readonly maxParsedBytes?: number | undefined;
+    readonly maxSentBytes?: number | undefined;
+  }) {
+    this.sent = new Budget({
+      things: 'bytes of unsent responses',
+      limit: options.maxSentBytes ?? MAX_SENT_BYTES,
+    });
     this.received = new Budget({ things: 'bytes of request bodies', limit: options.maxReceivedBytes });
     this.parsed = new WriteQueue({
       capacity: options.maxParsedBytes ?? MAX_PARSED_BYTES,
@@ -83,7 +92,7 @@ export class Transfers implements TransfersInUse {
     // A response that is larger than the entire budget can be sent while no other large response is in progress.
     let left = Math.min(
       sizes.reduce((sum, size) => sum + size),
-      MAX_SENT_BYTES,
+      this.sent.limit,
     );
     const share = this.sent.take(request.claimant, left);
     if (share.type === 'problem') return share.problem;

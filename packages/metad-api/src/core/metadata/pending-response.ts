@@ -3,7 +3,13 @@ import { assert } from '@metad/raft-core';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
-import { CACHE_HEADERS, type CrossOrigin, LAST_STATE_HEADER, STALE_HEADER } from '../http/headers.ts';
+import {
+  CACHE_HEADERS,
+  type CrossOrigin,
+  ERROR_HEADER,
+  LAST_STATE_HEADER,
+  STALE_HEADER,
+} from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
 import {
@@ -274,12 +280,13 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     const admitted = problem === null ? made : errorAnswer(problem, made.version);
     const versioned = admitted.status < STATUS_OF.badRequest ? admitted : this.#keepingVersion(admitted);
     const answer = adaptForProxy && this.caller ? adaptForProxy(versioned, this.caller) : versioned;
+    this.#exchange.isShed = answer.status > 500 && answer.headers[ERROR_HEADER] === 'overloaded';
     this.#exchange.end(this.#route, answer.status);
-    if (this.#auditsDenial && isDenial(answer))
+    if (this.#exchange.isShed || (this.#auditsDenial && isDenial(answer)))
       this.#exchange.audit({
         name: null,
         address: this.#exchange.client ?? null,
-        path: this.#route,
+        path: this.#exchange.isShed ? (this.path ?? this.#route) : this.#route,
         status: answer.status,
       });
     const fields = this.#commonFields();

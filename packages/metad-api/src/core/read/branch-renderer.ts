@@ -16,7 +16,7 @@ import { describeRules } from '../view/rule-keys.ts';
 import type { AnswerCache } from './answer-cache.ts';
 import { fieldKey } from './answer-keys.ts';
 import type { CachedPart, NewPart, Part } from './fragment.ts';
-import type { SharedReads } from './long-read.ts';
+import type { SharedParts } from './long-read.ts';
 
 /** A branch within these limits is read as a whole, which costs about as much as assembling it from shared parts. */
 export const SMALL_BRANCH: ReadLimits = { maxLeaves: 128, maxBytes: 16 * 1024 };
@@ -48,12 +48,12 @@ type Replacement = readonly [sortKey: string, part: CachedPart | null];
 export class BranchRenderer {
   readonly #context: RenderContext;
   readonly #access: Access;
-  readonly #shared: SharedReads;
+  readonly #shared: SharedParts;
   readonly #meter = new StepMeter();
   /** The size of the parts so far. */
   #size = 0;
 
-  constructor(context: RenderContext, access: Access, shared: SharedReads) {
+  constructor(context: RenderContext, access: Access, shared: SharedParts) {
     this.#context = context;
     this.#access = access;
     this.#shared = shared;

@@ -9,7 +9,7 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 
 /** Lets reads with different responses share the work for the parts that they have in common. */
-export interface SharedReads {
+export interface SharedParts {
   /** Runs `steps`, unless another read at this version does or did that. Equal keys must mean equal results. */
   once<T>(key: string, steps: Steps<T>): Steps<T>;
 }
@@ -32,7 +32,7 @@ export interface Patience {
 export interface ReadRequest extends Patience {
   readonly requester: Requester;
   /** Creates the request's job, for a view of the newest state. */
-  jobAt(view: StateView, version: Version, shared: SharedReads): Job;
+  jobAt(view: StateView, version: Version, shared: SharedParts): Job;
 }
 
 export interface ReadParts {
@@ -99,7 +99,7 @@ const LATE = unavailable('building the response took too long; request less data
  *
  * A response is sent only when it is complete. So it has a `Content-Length`, and a fault still gives a clean 500.
  */
-export class LongRead implements SharedReads, Requester {
+export class LongRead implements SharedParts, Requester {
   /** The client that began the read, whose place in the queue it takes. */
   readonly claimant: BudgetAccount;
   readonly isWait: boolean;

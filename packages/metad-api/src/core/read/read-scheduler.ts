@@ -12,7 +12,7 @@ import { problemAnswer, renderResult } from '../render/render.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import type { Patience, ReadParts, ReadRequest, SharedReads } from './long-read.ts';
+import type { Patience, ReadParts, ReadRequest, SharedParts } from './long-read.ts';
 import { LongReads } from './long-reads.ts';
 
 /** The result of a read: data to render, a complete response, or a problem. */
@@ -32,7 +32,7 @@ export interface ScheduledRead {
   /** The response, if it is cached. */
   readonly known?: Answer | undefined;
   /** Reads from the view for which this `ScheduledRead` was created. */
-  read(shared: SharedReads): Steps<TreeReadOutcome>;
+  read(shared: SharedParts): Steps<TreeReadOutcome>;
   /** Called after the read. Returns a response to send instead of the data, such as 304; null to send the data. */
   unchanged?(): Answer | null;
   /** Called with a new response, for example to cache it. Returns the response to send. */
@@ -135,7 +135,7 @@ export class ReadScheduler {
 }
 
 /** The attempt to build a response within one turn of the event loop. */
-class Attempt implements SharedReads {
+class Attempt implements SharedParts {
   /** The key of the response, followed by the key of the large part that the attempt could not finish. */
   readonly keys: string[];
   readonly #longReads: LongReads;
@@ -157,7 +157,7 @@ class Attempt implements SharedReads {
   }
 }
 
-function* longAnswer(question: ScheduledRead, shared: SharedReads): Steps<Answer> {
+function* longAnswer(question: ScheduledRead, shared: SharedParts): Steps<Answer> {
   if (question.known !== undefined) return question.known;
   const result = yield* question.read(shared);
   if (result.type === 'made' || result.type === 'problem')

@@ -23,7 +23,7 @@ import type { AnswerCache, CachedAnswer } from './answer-cache.ts';
 import { answerKey, isEmbedded, type MetadataQuery } from './answer-keys.ts';
 import { BranchRenderer, SMALL_BRANCH } from './branch-renderer.ts';
 import type { CachedPart, NewPart } from './fragment.ts';
-import type { SharedReads } from './long-read.ts';
+import type { SharedParts } from './long-read.ts';
 import type { ScheduledRead, TreeReadOutcome } from './read-scheduler.ts';
 
 export const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
@@ -78,7 +78,7 @@ export class UncachedRead implements ScheduledRead {
     this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
   }
 
-  *read(shared: SharedReads): Steps<TreeReadOutcome> {
+  *read(shared: SharedParts): Steps<TreeReadOutcome> {
     const { access, mapping } = this.entitlement;
     const { path } = this.question;
     if (access === null) return yield* readWhole(this);

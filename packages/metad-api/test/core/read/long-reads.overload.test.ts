@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { storedOnce } from '../../support/in-process-replica.ts';
 import { Cursors, writeDirectly, writeMany } from '../../support/large-tree.ts';
 import { TestNode } from '../../support/test-node.ts';
@@ -28,8 +28,8 @@ const stored = storedOnce((replica) => {
 
 let readPage: (...args: unknown[]) => unknown[];
 
-function slowNode(msPerValue: number) {
-  const node = new TestNode({ maxAnswerCacheBytes: 100_000 }, { stored: stored() });
+function slowNode(msPerValue: number, parts = {}) {
+  const node = new TestNode({ maxAnswerCacheBytes: 100_000 }, { ...parts, stored: stored() });
   const views = node.replica.state.read((view) => Object.getPrototypeOf(view));
   readPage ??= views.leavesPage;
   let valuesRead = 0;
@@ -104,7 +104,8 @@ test('under any overload, every impatient client succeeds, and little work is lo
 });
 
 test('a refusal is plain text with Retry-After, and a repeated refusal reads nothing', async () => {
-  const { node, valuesRead } = slowNode(2.5);
+  const [onRequest, onAudit] = [vi.fn(), vi.fn()];
+  const { node, valuesRead } = slowNode(2.5, { onRequest, onAudit });
   const ask = (n: number) =>
     node.metadata('/self/big', { client: clientOf(n), headers: { accept: 'text/plain' } });
   const held = Array.from({ length: 30 }, (_, n) =>
@@ -118,6 +119,12 @@ test('a refusal is plain text with Retry-After, and a repeated refusal reads not
   expect([refused.status, refused.headers.get('x-metad-error')]).toEqual([503, 'overloaded']);
   expect(Number(refused.headers.get('retry-after'))).toBeGreaterThanOrEqual(1);
   expect(await refused.text()).toMatch(/^this node is busy/);
+  expect(onRequest).toHaveBeenCalledWith(
+    expect.objectContaining({ app: 'metadata', status: 503, isShed: true }),
+  );
+  expect(onAudit).toHaveBeenCalledWith(
+    expect.objectContaining({ address: clientOf(n), path: '/self/big', isShed: true }),
+  );
   const before = valuesRead();
   expect((await ask(n)).status).toBe(503);
   expect(valuesRead()).toBe(before);

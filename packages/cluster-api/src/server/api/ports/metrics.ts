@@ -58,7 +58,7 @@ export class RequestMetrics extends MetricRegistry {
   }
 
   observe(report: RequestReport): void {
-    if (report.isShed) this.#shedWrites.inc({ route: report.route });
+    if (report.isShed && report.app !== 'metadata') this.#shedWrites.inc({ route: report.route });
     if (this.#batch.push(report) >= BATCH_REQUESTS) this.#flush();
   }
 
@@ -89,6 +89,10 @@ export class HttpMetrics extends RequestMetrics {
     'metad_wait_ignored_total',
     'Metadata reads that returned immediately because their wait parameter was neither true nor false.',
   );
+  readonly #shedReads = this.counter(
+    'metad_http_reads_shed_total',
+    'Large metadata reads that were refused because this node was overloaded.',
+  );
   readonly #unregistered = this.counter(
     'metad_unregistered_requests_total',
     'Boot file requests that received 503 because the guest is not registered as a host and holdUnregistered is set for its network.',
@@ -106,6 +110,7 @@ export class HttpMetrics extends RequestMetrics {
 
   /** A guest that waits for its registration must not fire an alert on the error rate of `metad_http_requests_total`. */
   override observe(report: RequestReport): void {
+    if (report.isShed && report.app === 'metadata') this.#shedReads.inc();
     if (report.route === UNREGISTERED_ROUTE) this.#unregistered.inc();
     else super.observe(report);
   }
