@@ -41,6 +41,7 @@ export const SLOW_IN_PACKAGES = [
   'metad-api/test/core/manage/read/*',
   'metad-api/test/core/manage/write/{write,write.registration}',
   'metad-api/test/core/metadata/{envelope.access,event-stream}',
+  'metad-api/test/core/patch/*',
   'metad-api/test/core/read/{answer-cache,answer-keys,branch-renderer,conditional,long-reads*}',
   'metad-api/test/core/routing/large-json',
   'metad-api/test/core/view/owners',

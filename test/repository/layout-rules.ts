@@ -21,6 +21,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'view',
     'wait',
     'read',
+    'patch',
     'metadata',
     'manage',
   ],

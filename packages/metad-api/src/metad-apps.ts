@@ -12,6 +12,7 @@ import { createManageApp, type RouteContext } from './core/manage/manage-app.ts'
 import type { MetricsPage } from './core/manage/routes/node-routes.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './core/metadata/budget-accounts.ts';
 import { MetadataApi } from './core/metadata/metadata-api.ts';
+import type { PatchCounts } from './core/patch/patch-reader.ts';
 import type { CacheUse } from './core/read/cached-reader.ts';
 import type { Staleness } from './core/read/staleness.ts';
 import { clusterTimeOf, type Replica } from './core/replica.ts';
@@ -121,6 +122,11 @@ export interface MetadApps extends CompatibleMembers {
   budgets(): BudgetsInUse;
   /** The size, the hits and the misses of the response cache. */
   cache(): CacheUse;
+  /**
+   * How often clients that requested patches got one, and how often they got the whole document, by reason.
+   * @internal
+   */
+  patchCounts(): Readonly<PatchCounts>;
   /**
    * Releases cache entries of removed hosts and data. Call it about once a second.
    * @internal
@@ -319,6 +325,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: core.scheduler.budget }),
     cache: () => reader.cacheUse,
+    patchCounts: () => core.patches.counts,
     sweepCaches() {
       reader.sweep();
       entitlements.sweep((version) => feed.covers(version));

@@ -4,6 +4,7 @@ import { Budget } from './http/budget.ts';
 import { Transfers } from './http/transfers.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestConsistency } from './metadata/guest-consistency.ts';
+import { PatchReader } from './patch/patch-reader.ts';
 import { CachedReader } from './read/cached-reader.ts';
 import { Freshness, type MaxLagOf } from './read/freshness.ts';
 import { ReadScheduler } from './read/read-scheduler.ts';
@@ -54,6 +55,7 @@ export interface CoreParts extends StateParts {
   readonly consistency: GuestConsistency;
   readonly scheduler: ReadScheduler;
   readonly reader: CachedReader;
+  readonly patches: PatchReader;
   readonly transfers: Transfers;
 }
 
@@ -115,6 +117,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
       maxParsedBytes: settings.maxParsedBytes,
       maxSentBytes: settings.maxSentBytes,
     }),
+    patches: new PatchReader({ replica, feed, feedCatchUp, entitlements }),
   };
 }
 

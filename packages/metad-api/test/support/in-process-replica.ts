@@ -49,6 +49,8 @@ export class InProcessReplica implements Replica {
   showsLastState = false;
   hasLeader = true;
   memberHosts: readonly string[] = [];
+  /** The id of the cluster, if the status has one. */
+  cluster: string | undefined;
   barriers = 0;
   barrier: BarrierOutcome = { type: 'ready' };
   /** If set, proposals have this outcome and are not applied. */
@@ -162,8 +164,9 @@ export class InProcessReplica implements Replica {
   }
 
   status(): ReplicaStatus {
-    const { caughtUp, showsLastState, hasLeader, memberHosts } = this;
-    return { caughtUp, showsLastState, hasLeader, memberHosts };
+    const { caughtUp, showsLastState, hasLeader, memberHosts, cluster } = this;
+    const trusted = cluster === undefined ? {} : { trusted: { cluster, index: 1, members: [1] } };
+    return { caughtUp, showsLastState, hasLeader, memberHosts, ...trusted };
   }
 
   /** The bytes of the state's file. */

@@ -27,25 +27,36 @@ export class TestStream implements EventSink {
   /** Resolves when the stream is open and idle. Rejects when the answer is not a stream. */
   static async open(node: Pick<TestNode, 'apps'>, path: string, sent: Sent = {}): Promise<TestStream> {
     const stream = new TestStream();
-    const { signal } = stream.#gone;
-    await new Promise<void>((resolve, reject) => {
+    await stream.#request(node, path, sent);
+    onTestFinished(() => stream.leave());
+    await settle();
+    return stream;
+  }
+
+  /** Like `open`, but does not wait. A refusal is an unhandled rejection, and the caller must call `leave`. */
+  static begin(node: Pick<TestNode, 'apps'>, path: string, sent: Sent): TestStream {
+    const stream = new TestStream();
+    void stream.#request(node, path, sent);
+    return stream;
+  }
+
+  #request(node: Pick<TestNode, 'apps'>, path: string, sent: Sent): Promise<void> {
+    const { signal } = this.#gone;
+    return new Promise<void>((resolve, reject) => {
       const headers = { ...EVENTS, ...sent.headers };
       node.apps.metadata(
         requestOf(path, { ...sent, headers, signal }, { accountOf: node.apps.claimants.ofRequest }),
         {
           answer: ({ status, body }) =>
             reject(new Error(`${path}: ${status} ${body}`, { cause: { status } })),
-          open(fields) {
-            stream.fields = fields;
+          open: (fields) => {
+            this.fields = fields;
             resolve();
-            return stream;
+            return this;
           },
         },
       );
     });
-    onTestFinished(() => stream.leave());
-    await settle();
-    return stream;
   }
 
   write(chunk: string | Buffer): boolean {
@@ -88,6 +99,10 @@ export class TestStream implements EventSink {
   /** All events so far. */
   async events(): Promise<StreamEvent[]> {
     await settle();
+    return this.eventsSoFar();
+  }
+
+  eventsSoFar(): StreamEvent[] {
     return this.chunks
       .join('')
       .split('\n\n')

@@ -1,4 +1,4 @@
-import type { ContentCommand, Leaf } from '@metad/kv-store';
+import type { AccessRule, ContentCommand, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { addGateway, VM_UUID } from './test-gateway.ts';
 
@@ -264,3 +264,51 @@ const ENROLLMENT: World = {
 };
 
 export const WORLDS = [MAPPINGS, LAYERS, HOSTS, PROFILES, ENROLLMENT];
+
+const deepName = oneOf('b b c 0 1 __proto__ b-c');
+const deepPath = fc
+  .tuple(oneOf('/a /a /x /x /self'), fc.array(deepName, { maxLength: 3 }))
+  .map(([top, names]) => [top, ...names].join('/'));
+const deepRulePath = oneOf('/ /a /x /a/b /*/b /a/*/c /x/0 /*/*/__proto__ /x/b/b');
+
+/** The second client may read everything except some names in the middle of branches. */
+function deepWorld(name: string, keys: readonly Leaf[]): World {
+  const mappings = PAIR.flatMap((client) => keys.map(([key, to]): Leaf => [`/${client}${key}`, to]));
+  const rules: AccessRule[] = [
+    { path: '/', mode: 1 },
+    ...['/a/*/c', '/x/b/0', '/x/c'].map((path) => ({ path, mode: 0 as const })),
+  ];
+  return {
+    name,
+    clients: PAIR,
+    queries: '/ /a /self /self/g /self/k /self/k/b /self/k/b/b /self/g/m/0'.split(' '),
+    start: writes(deepPath, { minLength: 10, maxLength: 25 }).map((data) => [
+      data,
+      mapped(...mappings),
+      { type: 'setRules', rules: [['10.1.0.2', rules]] },
+    ]),
+    command: fc.oneof(
+      often(20, dataChanges(deepPath)),
+      often(
+        4,
+        deepPath.map((path) => ({ type: 'deleteValue', tree: 'data', path })),
+      ),
+      clientChanges(PAIR, layersOf(oneOf('/ /a /a/b /x')), deepRulePath),
+    ),
+  };
+}
+
+/** Worlds whose data change much more often than their mappings and rules, so that most responses are patches. */
+export const PATCH_WORLDS = [
+  deepWorld('deep branches', [
+    ['/k', '/a'],
+    ['/g/m', '/x'],
+    ['/g/n', '/a/b'],
+    ['/__proto__', '/x/b/b'],
+  ]),
+  deepWorld('deep layers', [
+    ['/k', '["/a","/x"]'],
+    ['/g/m', '["/x","/self","/a"]'],
+    ['/g/n', '["/a","/a/b"]'],
+  ]),
+];

@@ -117,7 +117,30 @@ export function readMaxLagMs(query: URLSearchParams | null): Checked<number | nu
 
 /** The last event that the client of a stream has seen. Browsers send it in the header when they reconnect. */
 export function readLastEventId(query: URLSearchParams | null, header: string | undefined): Version | null {
-  return readVersion(header ?? query?.get('last_event_id') ?? null);
+  return readCursorVersion(header ?? query?.get('last_event_id') ?? '');
+}
+
+/** Reads a parameter that is `true` or `false`, in upper or lower case. The default is false. */
+export function readSwitch(query: URLSearchParams | null, name: string): Checked<boolean> {
+  const text = query?.get(name)?.toLowerCase() ?? '';
+  if (text === '' || text === 'false') return OFF;
+  if (text === 'true') return ok(true);
+  return refuse(badOption(name, `expected "true" or "false", not ${JSON.stringify(text)}`));
+}
+
+const OFF = ok(false);
+
+/**
+ * The cursor of the copy that the client wants to patch; empty for none. `Last-Event-ID` takes precedence, because a browser
+ * reconnects with the URL of its first request.
+ */
+export function readBase(query: URLSearchParams | null, lastEventId: string | undefined): string {
+  return query?.get('patch')?.toLowerCase() === 'true' ? (lastEventId ?? query.get('base') ?? '') : '';
+}
+
+/** The version at the start of a cursor. A version alone is accepted too. */
+export function readCursorVersion(cursor: string): Version | null {
+  return readVersion(/^(\d+)(?:\.\d+\.[\w-]+)?$/.exec(cursor)?.[1] ?? null);
 }
 
 /** Returns null when the parameter is absent or empty. */

@@ -1,32 +1,36 @@
 import type { Answer, Body } from '../http/answer.ts';
 import { ENVELOPE_HEADER } from '../http/headers.ts';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
-import { badOption, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
+import { STATUS_OF } from '../http/problem.ts';
+import type { ClientCopy } from '../patch/client-copy.ts';
+import { contentOf } from '../patch/patch-answer.ts';
 import type { EnvelopeNotes } from '../read/cache-notes.ts';
 
-const NO_ENVELOPE = ok(false);
 const END = '}';
 const END_BYTES = Buffer.from(END);
 
 /**
- * Reads the parameter `envelope`: whether the client wants the version in the body. Some proxies drop response headers.
- */
-export function readEnvelope(query: URLSearchParams | null): Checked<boolean> {
-  const text = query?.get('envelope')?.toLowerCase() ?? '';
-  if (text === '' || text === 'false') return NO_ENVELOPE;
-  if (text === 'true') return ok(true);
-  return refuse(badOption('envelope', `expected "true" or "false", not ${JSON.stringify(text)}`));
-}
-
-/**
  * Wraps a JSON response or a 404 in `{version, stale, access, value}`, and returns other responses unchanged. The body
- * is not copied. `access` is null for a 404 that does not depend on a grant, such as that of the favicon.
+ * is not copied. `access` is null for a 404 that does not depend on a grant, such as that of the favicon. A client that has
+ * requested patches has a `copy`. It also gets a `cursor`, and may get `base` and `patch` instead of `value`.
+ *
+ * Gateways edit `stale` in the first 64 bytes, so new fields must come after it.
  */
-export function inEnvelope(answer: Answer, stale: boolean, access: EnvelopeNotes['access']): Answer {
+export function inEnvelope(
+  answer: Answer,
+  stale: boolean,
+  { access, copy }: Pick<EnvelopeNotes, 'access'> & { readonly copy: ClientCopy | null },
+): Answer {
   const { status, version, headers } = answer;
   const isMissing = status === STATUS_OF.notFound;
   if (version === null || (status !== 200 && !isMissing)) return answer;
-  const start = `{"version":${version},"stale":${stale},${access ? `"access":"${access}",` : ''}"value":`;
+  let lastFields = '"value":';
+  if (copy !== null) {
+    const [base, content] = [copy.cursor, contentOf(answer)];
+    const field = content === 'patch' ? `"base":"${base}","patch":` : lastFields;
+    lastFields = `"cursor":"${copy.advance(version, content)}",${field}`;
+  }
+  const start = `{"version":${version},"stale":${stale},${access ? `"access":"${access}",` : ''}${lastFields}`;
   const [value, bytes]: [Body, number] = isMissing ? ['null', 4] : [answer.body, answer.length];
   return {
     status,

@@ -3,6 +3,8 @@ import { assert } from '@metad/raft-core';
 import type { Answer } from '../http/answer.ts';
 import type { EventSink } from '../http/api-request.ts';
 import type { Problem } from '../http/problem.ts';
+import type { ClientCopy } from '../patch/client-copy.ts';
+import { isEmptyPatch, patchStreamEvent } from '../patch/patch-answer.ts';
 import { nextTurn } from '../steps.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../wait/deadlines.ts';
@@ -17,7 +19,9 @@ interface StreamRequest extends WaitQuery {
   readonly jitterMs: number;
   /** Header fields of the response: alternating names and values. */
   readonly fields: readonly string[];
-  /** Reads what the client sees now: compact JSON with status 200, or 404. Any other status ends the stream. */
+  /** Set if the client has requested patches. */
+  readonly copy: ClientCopy | null;
+  /** Reads what the client sees now: compact JSON or a patch with status 200, or 404. Any other status ends the stream. */
   read(): Answer | Promise<Answer>;
   /** Reserves memory for a response until the returned function is called. Returns null if the budget is exhausted. */
   admit(answer: Answer): (() => void) | null;
@@ -130,7 +134,12 @@ export class EventStream implements Timed {
       if (this.#unreadHeartbeats === MAX_UNREAD_HEARTBEATS) sink.destroy();
       return;
     }
-    if (!this.#isWithinEvent) this.#write(sink, heartbeat(this.#advanceEventId()));
+    const { copy } = this.#request;
+    const id = this.#advanceEventId();
+    // In a stream of patches, the last id must remain the cursor that the next patch repeats as its base.
+    if (!this.#isWithinEvent) this.#write(sink, heartbeat(copy === null ? id : null));
+    if (this.#waiter !== null && copy?.fault === 'expired')
+      this.#streams.waiters.end(this.#waiter, 'changed');
     if ((await this.#request.findProblem()) !== null) this.stop();
   }
 
@@ -148,11 +157,14 @@ export class EventStream implements Timed {
   }
 
   async #untilChange(since: Version): Promise<void> {
-    const { jitterMs } = this.#request;
+    const { jitterMs, copy } = this.#request;
     const options = { since, jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
     const end = await new Promise<WaitEnd>((resolve) => {
-      const listener = { onWaitEnd: (_: WaitQuery, end: WaitEnd) => resolve(end) };
-      this.#waiter = this.#streams.waiters.hold(this.#request, options, listener);
+      const onWaitEnd = (_: WaitQuery, end: WaitEnd, unchangedUntil: number): void => {
+        if (copy !== null) copy.unchangedUntil = unchangedUntil;
+        resolve(end);
+      };
+      this.#waiter = this.#streams.waiters.hold(this.#request, options, { onWaitEnd });
     });
     this.#waiter = null;
     if (end !== 'changed') this.#finish(end);
@@ -178,16 +190,19 @@ export class EventStream implements Timed {
       this.stop();
       return answer.version;
     }
-    const { frame, digest } = await stateEventOf(answer);
+    const { copy } = this.#request;
+    const event = copy === null ? await stateEventOf(answer) : null;
     if (this.#end === null) this.#request.checkPermit();
-    if (this.#end !== null || digest === this.#lastDigest) return answer.version;
+    const isKnown = event === null ? isEmptyPatch(answer) : event.digest === this.#lastDigest;
+    if (this.#end !== null || isKnown) return answer.version;
     const release = this.#request.admit(answer);
     if (release === null) {
       this.stop();
       return answer.version;
     }
-    this.#lastDigest = digest;
+    this.#lastDigest = event?.digest ?? null;
     this.#lastId = answer.version;
+    const frame = copy === null ? (event?.frame ?? []) : patchStreamEvent(answer, answer.version, copy);
     await this.#writeEvent(sink, frame).finally(release);
     return answer.version;
   }

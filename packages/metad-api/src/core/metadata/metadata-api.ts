@@ -21,11 +21,14 @@ import {
   isLinearizable,
   isPretty,
   isWait,
+  readBase,
   readJitterMs,
+  readSwitch,
   readTimeoutMs,
   wantsPresentState,
 } from '../http/query-options.ts';
 import { parseTarget, type Target } from '../http/target.ts';
+import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
@@ -40,7 +43,6 @@ import type { Clock } from '../wait/deadlines.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { Admission, type AdmissionParts } from './admission.ts';
-import { readEnvelope } from './envelope.ts';
 import type { EventStreams } from './event-stream.ts';
 import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
 import { readWaitStart } from './named-versions.ts';
@@ -59,6 +61,7 @@ const PRESENT_STATE_WAIT_MS = 1000;
 interface MetadataParts extends AdmissionParts, Omit<ResponseParts, 'crossOrigin'> {
   readonly clock: Clock;
   readonly reader: CachedReader;
+  readonly patches: PatchReader;
   /** Waits until the feed has published all changes up to a version. */
   readonly feedCatchUp: CatchUp;
   readonly waiters: Waiters;
@@ -163,8 +166,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const accept = request.header('accept');
     const isRead = method === 'GET' || method === 'HEAD';
     const isStream = prefersEvents(accept);
-    const envelope = readEnvelope(isRead && !isStream ? query : null);
-    response.hasEnvelope = envelope.type === 'ok' && envelope.value;
+    const envelope = readSwitch(isRead && !isStream ? query : null, 'envelope');
+    const patch = readSwitch(isRead ? query : null, 'patch');
+    if (patch.type === 'ok' && patch.value) {
+      const base = readBase(query, request.header('last-event-id'));
+      response.copy = this.#parts.patches.copyOf(base, { client: caller.client, path: response.path ?? '' });
+    }
+    response.hasEnvelope =
+      (envelope.type === 'ok' && envelope.value) || (response.copy !== null && !isStream);
     const form: Form = { format: response.hasEnvelope ? 'json' : negotiate(accept), pretty: isPretty(query) };
     if (caller.refusal) response.access = 'none';
     response.addressTo(caller, form);
@@ -183,6 +192,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (!isRead) return this.#problem(methodNotAllowed('GET, HEAD'), form);
     if (target.type === 'problem') return this.#problem(target.problem, form);
     if (envelope.type === 'problem') return this.#problem(envelope.problem, form);
+    if (patch.type === 'problem') return this.#problem(patch.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
     const { client, guestAddress } = caller;
@@ -252,11 +262,21 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
-  /** Responds with the current state, or with 304 when the client already has it. */
+  /** Responds with a patch if the client has requested one and the node can build it, and otherwise with the whole state. */
   #answerIfNew(read: Read): Answer | Promise<Answer> {
+    const { copy, request } = read.response;
+    if (copy === null) return this.#answerWhole(read);
+    const patch = this.#parts.patches.read(read, copy, request);
+    if (patch instanceof Promise) return patch.then((late) => late ?? this.#answerWhole(read));
+    return patch ?? this.#answerWhole(read);
+  }
+
+  /** Responds with the current state, or with 304 when the client already has it. */
+  #answerWhole(read: Read): Answer | Promise<Answer> {
     const { form, etagVersion } = read;
-    const { request } = read.response;
-    if (etagVersion === null) return this.#read(read, read.response);
+    const { request, copy } = read.response;
+    // An ETag has only a version, so it must not confirm a copy whose cursor is in doubt.
+    if (etagVersion === null || copy?.cursor) return this.#read(read, read.response);
     const ifNew = (answer: Answer): Answer =>
       conditionalAnswer(answer, form.format, etagVersion, (since) =>
         this.#parts.waiters.mayHaveChanged(read, since),
@@ -291,12 +311,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // older than the client's version.
     response.checkPermit();
     if (response.hasBegun) return null;
-    // The cluster has no such version, so the client has seen none of its states.
-    if (since !== null && since > feed.version) return this.#answerIfNew(read);
+    // A gateway may insert `prev_version`, so only the base tells what a client that applies patches has.
+    const seen = response.copy === null ? since : response.copy.waitsFrom(since);
+    // The client has nothing to wait from, or the cluster has no such version.
+    if (seen === null ? response.copy !== null : seen > feed.version) return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);
     const limitMs = wantsPresentState(query) ? PRESENT_STATE_WAIT_MS : Number.POSITIVE_INFINITY;
-    const options = { since, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
+    const options = { since: seen, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;
     this.#hold(
       {
@@ -339,15 +361,16 @@ export class MetadataApi implements WaitListener<HeldRead> {
     }
     // Cache the response now. One change may end thousands of long polls, and each then needs only the fragments that
     // changed.
-    this.#reader.prepare(read);
+    if (read.response.copy?.fault !== null) this.#reader.prepare(read);
   }
 
   /** Called by `Waiters` when the long poll has ended. */
-  onWaitEnd(read: HeldRead, end: WaitEnd): void {
+  onWaitEnd(read: HeldRead, end: WaitEnd, unchangedUntil: number): void {
     read.stopWatchingClient?.();
     read.stopWatchingStaleness?.();
     this.#parts.waits.giveBack(read.share);
     const { response, client } = read;
+    if (response.copy !== null) response.copy.unchangedUntil = unchangedUntil;
     try {
       const check = end === 'gone' ? null : this.#freshness.admit(response.request, client);
       if (check === null) this.#finishWait(read, end, null);

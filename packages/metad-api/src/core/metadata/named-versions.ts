@@ -2,6 +2,8 @@ import { type Version, version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
 import { readEtags } from '../http/etag.ts';
 import {
+  readBase,
+  readCursorVersion,
   readLastEventId,
   readPreviousVersion,
   readVersion,
@@ -19,14 +21,15 @@ interface NamedVersions {
 export function readNamedVersions(request: ApiRequest, query: URLSearchParams | null): NamedVersions {
   const previous = query && (readPreviousVersion(query) ?? (wantsPresentState(query) ? version(0) : null));
   const event = readLastEventId(query, request.header('last-event-id'));
+  const base = readCursorVersion(readBase(query, request.header('last-event-id')));
   const tagged = newestTag(request.header('if-none-match'));
   const demanded = Math.max(
     readVersion(query?.get('min_version') ?? null) ?? 0,
     readVersion(request.header('x-metad-version') ?? null) ?? 0,
   );
   return {
-    seen: previous ?? event ?? tagged,
-    newest: version(Math.max(previous ?? 0, event ?? 0, tagged ?? 0, demanded)),
+    seen: previous ?? event ?? base ?? tagged,
+    newest: version(Math.max(previous ?? 0, event ?? 0, base ?? 0, tagged ?? 0, demanded)),
   };
 }
 

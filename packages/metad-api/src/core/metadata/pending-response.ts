@@ -21,6 +21,7 @@ import {
   STATUS_OF,
 } from '../http/problem.ts';
 import type { Transfers } from '../http/transfers.ts';
+import type { ClientCopy } from '../patch/client-copy.ts';
 import type { EnvelopeNotes } from '../read/cache-notes.ts';
 import type { Freshness } from '../read/freshness.ts';
 import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
@@ -80,6 +81,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
    */
   isLinearizable = false;
   hasEnvelope = false;
+  /** Set if the client has requested patches. */
+  copy: ClientCopy | null = null;
   /** Additional header fields: see mistake-fields.ts. */
   mistakeFields: readonly string[] | null = null;
   /** Why the caller has no host: for the request log, and as header fields for its gateway. */
@@ -290,7 +293,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
         status: answer.status,
       });
     const fields = this.#commonFields();
-    const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this.access) : answer;
+    const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this) : answer;
     const allFields = this.reasonFields === null ? fields : [...fields, ...this.reasonFields];
     this.#writer.answer(withFields(sent, allFields), this.#exchange.requestId);
     this.#hasBegun = true;

@@ -5,6 +5,7 @@ import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
 import { type Checked, ok, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
+import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
 import type { Freshness } from '../read/freshness.ts';
@@ -30,6 +31,7 @@ const EVENT_FORM = { format: 'json', pretty: false } as const;
 interface OpenerParts {
   readonly feed: ChangeFeed;
   readonly reader: CachedReader;
+  readonly patches: PatchReader;
   readonly freshness: Freshness;
   readonly consistency: GuestConsistency;
   readonly waits: Budget;
@@ -51,8 +53,8 @@ export class StreamOpener {
     { client, path, namedBy, guestAddress }: WaitQuery & Pick<MetadataQuery, 'guestAddress'>,
     response: PendingResponse,
   ): Promise<Checked<Answer | null>> {
-    const { feed, reader, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
-    const { request, query } = response;
+    const { feed, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
+    const { request, query, copy } = response;
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return jitterMs;
     const maxLagMs = readMaxLagMs(query);
@@ -61,7 +63,8 @@ export class StreamOpener {
     if (consistency.isUnknown(response, client)) problem ??= await consistency.passBarrier(response);
     if (problem !== null) return refuse(problem);
     if (streams.waiters.isStopped) return refuse(unavailable('this node is stopping'));
-    const lastId = readLastEventId(query, request.header('last-event-id'));
+    const named = readLastEventId(query, request.header('last-event-id'));
+    const lastId = copy === null ? named : copy.waitsFrom(named);
     // The cluster has no such version, so the client has seen none of its states.
     const since = lastId !== null && lastId > feed.version ? null : lastId;
     response.checkPermit();
@@ -71,6 +74,7 @@ export class StreamOpener {
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return share;
     const { claimant } = share.value;
+    const question = { client, path, namedBy, form: EVENT_FORM, guestAddress, isEvent: true };
     const stream = new EventStream(
       {
         client,
@@ -79,13 +83,8 @@ export class StreamOpener {
         since,
         jitterMs: jitterMs.value,
         fields,
-        read: () => {
-          response.noteProgress();
-          return reader.readForGuest(
-            { client, path, form: EVENT_FORM, guestAddress, isEvent: true },
-            request,
-          );
-        },
+        copy,
+        read: () => this.#read(question, response),
         admit: (answer) => {
           let release = (): void => undefined;
           const onDone = (listener: () => void): void => {
@@ -102,6 +101,15 @@ export class StreamOpener {
     );
     response.stream(stream);
     return ok(null);
+  }
+
+  #read(question: MetadataQuery & WaitQuery, response: PendingResponse): Answer | Promise<Answer> {
+    const { reader, patches } = this.#parts;
+    const { copy, request } = response;
+    response.noteProgress();
+    const patch = copy && patches.read(question, copy, request);
+    if (patch instanceof Promise) return patch.then((late) => late ?? reader.readForGuest(question, request));
+    return patch ?? reader.readForGuest(question, request);
   }
 }
 

@@ -22,14 +22,24 @@ export function mayFollowHandover(
   { view, feed }: { readonly view: StateView; readonly feed: ChangeFeed },
 ): boolean {
   const { latest } = feed;
-  // The client name that the sender had at `since` is unknown. So any change that can give a sender another client name
-  // is treated as a handover.
-  if (namedBy !== undefined && latest.hasAny('network', since)) return true;
-  if (namedBy === 'instance' && latest.hasAny('owner', since)) return true;
+  if (mayHaveOtherName(namedBy, since, feed)) return true;
   if (client === null || !latest.concernsAddress(client, since)) return false;
   // The row of a bound address has a version. For an address without a host, only the feed can show that the address
   // was released.
   const binding = view.registry().row('address', client);
   if (binding !== undefined) return binding.version > since;
   return feed.someChangeAfter(since, (change) => change.type === 'owner' && change.hosts.includes(client));
+}
+
+/**
+ * The client name that a sender had at `since` is unknown. So any change that can give a sender another client name is treated
+ * as a handover.
+ */
+export function mayHaveOtherName(
+  namedBy: WaitQuery['namedBy'],
+  since: Version,
+  { latest }: ChangeFeed,
+): boolean {
+  if (namedBy === undefined) return false;
+  return latest.hasAny('network', since) || (namedBy === 'instance' && latest.hasAny('owner', since));
 }

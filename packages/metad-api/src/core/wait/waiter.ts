@@ -42,8 +42,11 @@ export interface WaitOptions {
 }
 
 export interface WaitListener<Q extends WaitQuery> {
-  /** Called once for each wait. Must not throw, because other waiters are notified after this one. */
-  onWaitEnd(query: Q, end: WaitEnd): void;
+  /**
+   * Called once for each wait. Must not throw, because other waiters are notified after this one. `unchangedUntil` is the
+   * last version at which the client certainly still saw the same as at the start of its wait; 0 for none.
+   */
+  onWaitEnd(query: Q, end: WaitEnd, unchangedUntil: number): void;
 }
 
 /** One wait in `Waiters`: a long poll, or a stream until its next event. */
@@ -71,6 +74,7 @@ export class Waiter implements Indexed<Waiter>, Timed {
   entitlement: Entitlement;
   group: WaiterGroup<Waiter> | null = null;
   deadlineSlot: number | null = null;
+  #unchangedUntil = 0;
 
   constructor(
     query: WaitQuery,
@@ -106,7 +110,13 @@ export class Waiter implements Indexed<Waiter>, Timed {
     return this.#query.gatewayKey;
   }
 
+  /** Notes that no change up to this version has ended the wait. */
+  noteUnchanged(version: number): void {
+    // Before the version of the entitlement, a change of the rules may still be unpublished.
+    if (version >= this.entitlementFirstReadAt) this.#unchangedUntil = version;
+  }
+
   notify(end: WaitEnd): void {
-    this.#listener.onWaitEnd(this.#query, end);
+    this.#listener.onWaitEnd(this.#query, end, this.#unchangedUntil);
   }
 }

@@ -78,6 +78,8 @@ export class Waiters {
   readonly #delayed = new Set<Waiter>();
   readonly #deadlines: Deadlines<Waiter>;
   readonly #notifications: Notifications;
+  /** The waiters in state `waiting` were checked against all changes up to this version. */
+  #checkedVersion = 0;
   #isStopped = false;
 
   constructor(options: {
@@ -107,7 +109,7 @@ export class Waiters {
   hold<Q extends WaitQuery>(query: Q, options: WaitOptions, listener: WaitListener<Q>): Waiter | null {
     const check = this.#isStopped ? null : this.#check(query, options.since);
     if (check === null || check.result === 'changed') {
-      const notify = (end: WaitEnd): void => listener.onWaitEnd(query, end);
+      const notify = (end: WaitEnd): void => listener.onWaitEnd(query, end, 0);
       if (check === null) notify('stopped');
       else this.#notifications.add({ gatewayKey: query.gatewayKey, notify }, 'changed');
       return null;
@@ -224,6 +226,8 @@ export class Waiters {
 
   #onChanges(changes: readonly Change[]): void {
     for (const change of clientChangesFirst(changes)) {
+      // A reset stands for all changes since the previous batch.
+      if (change.type !== 'reset') this.#checkedVersion = change.version - 1;
       switch (change.type) {
         case 'data':
           for (const path of change.paths) this.#onDataChange(path, change.version);
@@ -241,6 +245,7 @@ export class Waiters {
           break;
       }
     }
+    this.#checkedVersion = this.#feed.publishedVersion;
     this.#startDeciding();
   }
 
@@ -268,6 +273,7 @@ export class Waiters {
 
   #markUndecided(waiter: Waiter, since: Version): void {
     this.#index.delete(waiter);
+    waiter.noteUnchanged(since);
     waiter.state = 'undecided';
     this.#undecided.set(waiter, since);
   }
@@ -361,8 +367,10 @@ export class Waiters {
 
   /** Removes the waiter from the collection of its state. */
   #remove(waiter: Waiter): void {
-    if (waiter.state === 'waiting') this.#index.delete(waiter);
-    else if (waiter.state === 'undecided') this.#undecided.delete(waiter);
+    if (waiter.state === 'waiting') {
+      waiter.noteUnchanged(this.#checkedVersion);
+      this.#index.delete(waiter);
+    } else if (waiter.state === 'undecided') this.#undecided.delete(waiter);
     else this.#delayed.delete(waiter);
   }
 }

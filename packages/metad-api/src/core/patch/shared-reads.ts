@@ -1,0 +1,51 @@
+import type { Leaf, StateView, Version } from '@metad/kv-store';
+import { ERASED_SETTING } from '@metad/kv-store/internal';
+import { BoundedCache } from '../bounded-cache.ts';
+import type { LeafPages } from '../view/leaf-reader.ts';
+import { PatchAnswers } from './patch-answer.ts';
+
+/** The capacity of each cache. */
+const MAX_CHARACTERS = 8 * 1024 * 1024;
+/** The estimated memory of a page or a leaf, besides its text. */
+const OVERHEAD = 64;
+
+/** What the patches of one version share. One change may wake thousands of clients, which all need the same rows. */
+export class SharedReads {
+  readonly version: Version;
+  /** The version of the last erase; 0 for none. */
+  readonly erasedAt: number;
+  readonly answers: PatchAnswers;
+  readonly pages = new BoundedCache<Leaf[]>({ maxWeight: MAX_CHARACTERS });
+
+  constructor(view: StateView) {
+    this.version = view.version();
+    this.erasedAt = Number(view.setting(ERASED_SETTING) ?? 0);
+    this.answers = new PatchAnswers(this.version, MAX_CHARACTERS);
+  }
+}
+
+/** Reads the data tree through the cache of `SharedReads`. */
+export class SharedPages implements LeafPages {
+  readonly shared: SharedReads;
+  /** Whether a page was needed that is not cached, without a view to read it from. Any result is then wrong. */
+  isIncomplete = false;
+  readonly #view: LeafPages | null;
+
+  /** The view must have the version of `shared`. */
+  constructor(shared: SharedReads, view: LeafPages | null) {
+    this.shared = shared;
+    this.#view = view;
+  }
+
+  leavesPage(...[tree, path, page]: Parameters<LeafPages['leavesPage']>): Leaf[] {
+    const key = `${page.limit} ${path}//${page.after ?? ''}`;
+    const known = this.shared.pages.get(key);
+    if (known !== undefined) return known;
+    this.isIncomplete ||= this.#view === null;
+    if (this.#view === null) return [];
+    const leaves = this.#view.leavesPage(tree, path, page);
+    const size = leaves.reduce((sum, [leaf, value]) => sum + OVERHEAD + leaf.length + value.length, 0);
+    this.shared.pages.set(key, leaves, OVERHEAD + key.length + size);
+    return leaves;
+  }
+}

@@ -1,0 +1,234 @@
+import { StateView, writeOf } from '@metad/kv-store';
+import { afterEach, expect, test, vi } from 'vitest';
+import type { MetadSettings } from '../../../src/core/settings.ts';
+import { settle, TestNode } from '../../support/test-node.ts';
+import { TestStream } from '../../support/test-stream.ts';
+
+const CLIENT = '10.1.0.1';
+const LONG = 'x'.repeat(100);
+const HOUR_MS = 3600_000;
+
+interface Envelope {
+  readonly version: number;
+  readonly cursor: string;
+  readonly base?: string;
+  readonly patch?: unknown;
+  readonly value?: unknown;
+}
+
+afterEach(() => void vi.useRealTimers());
+
+/** A node, and a client that has read `/self`. */
+async function following(settings: Partial<MetadSettings> = {}) {
+  const node = new TestNode(settings);
+  node.replica.cluster = 'one';
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: 9 }]);
+  await node.write('PUT', '/v1/data', { hosts: { a: { ip: '1', note: LONG }, b: { ip: '2', token: 's' } } });
+  await node.write('PUT', '/v1/mapping', { [CLIENT]: { hosts: '/hosts' } });
+  const rules = [
+    { path: '/hosts', mode: 1 },
+    { path: '/hosts/*/token', mode: 0 },
+  ];
+  await node.write('PUT', '/v1/rule', { [CLIENT]: rules });
+  const read = async (base: string, path = '/self', client = CLIENT) =>
+    (await node.json(`${path}?patch=true&base=${base}`, client)) as Envelope;
+  /** Sends a request, and returns the result under which the metric counts it. */
+  const resultOf = async (...request: Parameters<typeof read>) => {
+    const before = { ...node.apps.patchCounts() };
+    const { patch } = await read(...request);
+    const counted = Object.entries(node.apps.patchCounts()).filter(([name, n]) => n > Object(before)[name]);
+    expect(patch !== undefined).toBe(counted[0]?.[0] === 'patch');
+    return counted.map(([name]) => name).join();
+  };
+  return { node, read, resultOf, cursor: (await read('')).cursor };
+}
+
+test('a long poll returns the changed value in an envelope that a gateway can mark as stale', async () => {
+  const { node, cursor } = await following();
+  const held = await node.hold(`/self?patch=true&wait=true&base=${cursor}`);
+  const version = await node.write('PUT', '/v1/data/hosts/a/ip', '9');
+  const response = await held.response;
+  expect(await response.text()).toMatch(
+    new RegExp(
+      `^{"version":${version},"stale":false,"access":"own","cursor":"${version}\\.[\\w.-]+","base":"${cursor}","patch":{"hosts":{"a":{"ip":"9"}}}}$`,
+    ),
+  );
+  const names = ['x-metad-envelope', 'x-metad-version', 'content-type', 'cache-control', 'etag'];
+  expect(names.map((name) => response.headers.get(name))).toEqual([
+    'true',
+    String(version),
+    'application/json',
+    'no-store',
+    null,
+  ]);
+});
+
+test('a poll that times out gets 200 and an empty patch, even with an ETag', async () => {
+  const { node, cursor } = await following();
+  const headers = { 'if-none-match': `"${node.replica.version()}.json"` };
+  const held = await node.hold(`/self?patch=true&wait=true&base=${cursor}`, { headers });
+  node.clock.advance(26_000);
+  expect(await held.json()).toMatchObject({ base: cursor, patch: {} });
+});
+
+test('the base decides what a client has missed, not a prev_version that a gateway has inserted', async () => {
+  const { node, cursor } = await following();
+  const version = await node.write('PUT', '/v1/data/hosts/a/ip', '9');
+  const envelope = await node.json(`/self?prev_version=${version}&patch=true&wait=true&base=${cursor}`);
+  expect(envelope).toMatchObject({ patch: { hosts: { a: { ip: '9' } } } });
+});
+
+test('the null is on the highest branch that has vanished for this client, and never on a forbidden name', async () => {
+  const { node, read, cursor } = await following();
+  await node.write('PUT', '/v1/data/hosts', { a: { token: 't' }, c: { token: 'u' } });
+  await node.write('DELETE', '/v1/data/hosts/c');
+  await node.write('DELETE', '/v1/data/hosts/b/ip');
+  expect((await read(cursor)).patch).toEqual({ hosts: { b: null } });
+});
+
+test('a client cannot use an old base to learn names that were deleted before it could read them', async () => {
+  const { node, read, cursor } = await following();
+  await node.write('DELETE', '/v1/data/hosts/b/token');
+  await node.allow(CLIENT, '/hosts');
+  expect(JSON.stringify(await read(cursor))).not.toContain('token');
+});
+
+test('a base of another cluster, client or path gets the whole document without a wait', async () => {
+  const { node, resultOf, cursor } = await following();
+  expect(await resultOf('')).toBe('no_base');
+  expect(await resultOf('"nonsense"')).toBe('foreign_base');
+  expect(await resultOf(cursor, '/hosts')).toBe('foreign_base');
+  expect(await resultOf(cursor, '/self', '10.1.0.2')).toBe('foreign_base');
+  expect(await resultOf(cursor)).toBe('patch');
+  node.replica.cluster = 'two';
+  const headers = { 'if-none-match': `"${node.replica.version()}.json"` };
+  const response = await node.metadata(`/self?patch=true&wait=true&base=${cursor}`, { headers });
+  expect(await response.json()).toHaveProperty('value.hosts.a.ip', '1');
+});
+
+test.for<[string, string, (node: TestNode) => unknown]>([
+  ['access_changed', 'new rules', (node) => node.allow(CLIENT, '/hosts')],
+  ['access_changed', 'a new mapping', (node) => node.write('PUT', '/v1/mapping', { [CLIENT]: { x: '/x' } })],
+  [
+    'access_changed',
+    'a new host',
+    (node) =>
+      node.write('PUT', '/v1/hosts/web', { addresses: [CLIENT], takeOver: true, mapping: { h: '/hosts' } }),
+  ],
+  ['erased', 'an erase', (node) => node.write('POST', '/v1/erase', { path: '/hosts' })],
+  [
+    'unknown_changes',
+    'a snapshot or a repair',
+    async (node) => {
+      await node.write('PUT', '/v1/data/other', '1');
+      node.replica.installSnapshot();
+    },
+  ],
+  ['too_large', 'many changes', (node) => node.write('PUT', '/v1/data/hosts/c', Array(1001).fill('v'))],
+  ['not_smaller', 'removing nearly all', (node) => node.write('POST', '/v1/data/hosts', { c: '1' })],
+])('%s: the whole document follows %s, and patches follow that', async ([reason, , change]) => {
+  const { node, read, resultOf, cursor } = await following();
+  await change(node);
+  expect(await resultOf(cursor)).toBe(reason);
+  expect(await resultOf((await read(cursor)).cursor)).toBe('patch');
+});
+
+test('values and 404 responses are sent whole, and so is the branch that follows them', async () => {
+  const { node, read, resultOf } = await following();
+  const path = '/self/hosts/b';
+  let { cursor } = await read('', path);
+  for (const value of ['text', { ip: '3' }, null, { ip: '4' }]) {
+    await node.write(value === null ? 'DELETE' : 'POST', '/v1/data/hosts/b', value ?? undefined);
+    expect(await resultOf(cursor, path)).toBe('not_branch');
+    const envelope = await read(cursor, path);
+    expect(envelope.value).toEqual(value);
+    cursor = envelope.cursor;
+  }
+});
+
+test('a wait outlasts more unrelated changes than the node remembers', async () => {
+  const { node, cursor } = await following({ maxWindowChanges: 3 });
+  const held = await node.hold(`/self?patch=true&wait=true&base=${cursor}`);
+  for (let i = 0; i < 10; i += 1) await node.write('PUT', '/v1/data/other', `${i}`);
+  await node.write('PUT', '/v1/data/hosts/a/ip', '9');
+  expect(await held.json()).toMatchObject({ base: cursor, patch: { hosts: { a: { ip: '9' } } } });
+});
+
+test('a state that stays ahead of the published changes still gives patches', async () => {
+  const { node, read, cursor } = await following();
+  node.replica.holdBack();
+  const version = await node.write('PUT', '/v1/data/hosts/a/ip', '8');
+  const pending = read(cursor);
+  await settle();
+  node.replica.publishHeldBack();
+  node.replica.holdBack();
+  await node.write('PUT', '/v1/data/hosts/a/ip', '9');
+  expect(await pending).toMatchObject({ version, patch: { hosts: { a: { ip: '8' } } } });
+});
+
+test('polls and streams get the whole document within an hour, although patches renew their cursors', async () => {
+  vi.useFakeTimers({ toFake: ['Date'] });
+  const { node, read, resultOf, cursor } = await following();
+  const stream = await TestStream.open(node, '/self?patch=true');
+  vi.advanceTimersByTime(HOUR_MS / 2 - 2000);
+  const renewed = await read(cursor);
+  expect(renewed.patch).toEqual({});
+  vi.advanceTimersByTime(HOUR_MS / 2 + 2000);
+  expect(await resultOf(renewed.cursor)).toBe('expired');
+  expect(await node.json(`/self?patch=true&wait=true&base=${renewed.cursor}`)).toHaveProperty('value');
+  node.clock.advance(15_000);
+  expect((await stream.events()).map(({ event }) => event)).toEqual(['state', 'state']);
+});
+
+test('each event has a plain version for gateways, and then the cursor, which Last-Event-ID sends back', async () => {
+  const { node, cursor } = await following();
+  const url = `/self?patch=true&base=${cursor}`;
+  const stream = await TestStream.open(node, url);
+  await node.write('PUT', '/v1/data/other', '1');
+  node.clock.advance(15_000);
+  const version = await node.write('PUT', '/v1/data/hosts/a/ip', '8');
+  const [{ id = '' } = {}] = await stream.events();
+  expect(stream.chunks.join('')).toBe(
+    `retry: 1000\n\n:\n\nevent: patch\nid: ${version}\nid: ${id}\ndata: {"base":"${cursor}","patch":{"hosts":{"a":{"ip":"8"}}}}\n\n`,
+  );
+  await node.write('PUT', '/v1/data/hosts/b/ip', '9');
+  const resumed = await TestStream.open(node, url, { headers: { 'last-event-id': id } });
+  expect(await resumed.data()).toEqual([{ base: id, patch: { hosts: { b: { ip: '9' } } } }]);
+});
+
+test('a lagging node does not respond with an older state than the base', async () => {
+  const { node, cursor } = await following();
+  node.replica.barrier = { type: 'unavailable', message: 'no quorum' };
+  const held = await node.hold(`/self?patch=true&base=${cursor.replace(/^\d+/, '99')}`);
+  node.clock.advance(6000);
+  const response = await held.response;
+  expect([response.status, response.headers.get('x-metad-version')]).toEqual([503, '99']);
+});
+
+test('patch must be true or false', async () => {
+  const { node } = await following();
+  const response = await node.metadata('/self?patch=yes');
+  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('patch')]);
+});
+
+test('members with private keys share one read of a changed value, however large their document is', async () => {
+  const node = new TestNode();
+  const members = Array.from({ length: 50 }, (_, i) => `10.1.1.${i}`);
+  await node.write('PUT', '/v1/data/hosts', Array(2000).fill({ ip: '1', token: 's' }));
+  const polls = [];
+  for (const [i, client] of members.entries()) {
+    await node.write('PUT', '/v1/mapping', { [client]: { hosts: '/hosts', host: `/hosts/${i}` } });
+    const modes = { '/hosts': 1, '/hosts/*/token': 0, [`/hosts/${i}`]: 1 };
+    await node.write('PUT', '/v1/rule', {
+      [client]: Object.entries(modes).map(([path, mode]) => ({ path, mode })),
+    });
+    const { cursor } = (await node.json('/self?patch=true', client)) as Envelope;
+    polls.push(await node.hold(`/self?patch=true&wait=true&base=${cursor}`, { client }));
+  }
+  const pages = vi.spyOn(StateView.prototype, 'leavesPage');
+  node.replica.applyAll([writeOf([{ type: 'merge', tree: 'data', leaves: [['/hosts/999/ip', '2']] }])]);
+  for (const poll of polls)
+    expect(await poll.json()).toMatchObject({ patch: { hosts: { 999: { ip: '2' } } } });
+  expect(pages).toHaveBeenCalledTimes(1);
+  pages.mockRestore();
+});
