@@ -168,5 +168,6 @@ export type {
 export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
 export { MetadError, type MetadErrorKind } from './metad-error.ts';
 export type { NotEnrolled } from './not-enrolled.ts';
+export { changedPaths } from './patches.ts';
 export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
 export type { ClaimOptions, WatchFailure, WatchOptions } from './watch.ts';

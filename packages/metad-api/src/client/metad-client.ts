@@ -102,6 +102,7 @@ export class MetadClient {
    * - It never yields the same state twice in a row, and never an older one. The exception is a cluster that was
    *   bootstrapped again: the watch then yields the new cluster's state with its lower version.
    * - If states change faster than the loop takes them, it skips some, but never the last one.
+   * - It downloads only what has changed, but always yields the whole content. `changedPaths` compares two values.
    * - It ends without an error when the signal is aborted or the client is closed.
    */
   watch(

@@ -13,8 +13,11 @@ const GRACE_MS = 50;
  */
 const COOL_DOWN_MS = 500;
 
-/** What the response of the second node shows. */
-export type SpareVerdict = 'changed' | 'unchanged' | 'unusable';
+/** Like `COOL_DOWN_MS`, for a node that does not accept the watch's base. Each attempt downloads the whole content. */
+const RESENT_COOL_DOWN_MS = 30_000;
+
+/** What the response of the second node shows. `resent`: the unchanged content, although a patch was requested. */
+export type SpareVerdict = 'changed' | 'unchanged' | 'resent' | 'unusable';
 
 /** One request of a watch, which goes to the node in use and later also to a second node. */
 export interface Race {
@@ -100,8 +103,8 @@ export class Spare {
       const verdict = race.classify(attempt);
       const isProbe = outgoing === race.probe;
       const hasEndedEarly = performance.now() - askedMs < COOL_DOWN_MS;
-      if (verdict === 'unusable' || (verdict === 'unchanged' && hasEndedEarly && !isProbe)) {
-        this.#coolDown(node, retryAfterMs(attempt));
+      if (verdict === 'unusable' || (verdict !== 'changed' && hasEndedEarly && !isProbe)) {
+        this.#coolDown(node, verdict === 'resent' ? RESENT_COOL_DOWN_MS : retryAfterMs(attempt));
         return null;
       }
       this.#coolsDownUntilMs.delete(node);

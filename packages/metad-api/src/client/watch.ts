@@ -6,6 +6,7 @@ import {
   isMetadataValue,
   isStale,
   type MetadataState,
+  type MetadataValue,
   refuseMetadataPort,
   unusable,
   versionOf,
@@ -16,6 +17,7 @@ import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
 import { pause } from './node-ring.ts';
+import { type Copy, changedPaths, classifyPatched, type Patched } from './patches.ts';
 import { Spare, type SpareVerdict } from './spare.ts';
 
 export interface WatchOptions {
@@ -106,6 +108,11 @@ interface Unchanged {
   readonly version: number;
 }
 
+/** What a response shows. */
+interface Seen extends Omit<Patched, 'state'> {
+  readonly state: MetadataState | Unchanged;
+}
+
 /**
  * The reason to suspect that a new cluster has replaced the old one, so that versions count from the start again. `lost`: a
  * connection broke, and a new cluster may have reached the same version since. `behind`: a node does not have a version
@@ -121,8 +128,10 @@ class Watcher {
   readonly #spare: Spare;
   /** The client knows the state up to this version. Null before the first response. */
   #version: number | null;
-  /** The body of the last state, to compare with the next one. Null: no content. Undefined: unknown. */
-  #text: string | null | undefined;
+  /** The last content, to compare with the next one. Null: no content. Undefined: unknown. */
+  #value: MetadataValue | null | undefined;
+  /** Set while the node can send patches instead of the whole content. */
+  #copy: Copy | null = null;
   /** The version of the last state that the caller got. The content is the same up to `#version`. */
   #yieldedVersion: number | null;
   #doubt: Doubt | null = null;
@@ -157,6 +166,8 @@ class Watcher {
       if (outcome.type === 'refused') throw outcome.error;
       if (outcome.type === 'failed') {
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
+        // The node may have failed because its data were damaged, so the next request fetches the whole content.
+        this.#copy = null;
         await this.#recover(attempt, outcome.reason);
         quietSinceMs = performance.now();
         continue;
@@ -164,12 +175,13 @@ class Watcher {
       this.#failures = 0;
       this.#doubt = null;
       const seen = outcome.value;
-      if (seen.version < minVersion) this.#beginAnew(newest, seen.version);
-      const changed = this.#note(seen, attempt);
+      if (seen.state.version < minVersion) this.#beginAnew(newest, seen.state.version);
+      const changed = this.#note(seen);
       if (changed !== null) {
         this.#quickAnswers = 0;
         this.#yieldedVersion = changed.version;
-        return changed;
+        // The caller may modify its value, which must not affect the copy that the next patch applies to.
+        return structuredClone(changed);
       }
       if (wasHeld) continue;
       this.#quickAnswers += 1;
@@ -184,7 +196,7 @@ class Watcher {
    * other content at the same version.
    */
   get #isLongPoll(): boolean {
-    const readsAgain = this.#doubt === 'behind' || (this.#doubt === 'lost' && this.#text !== undefined);
+    const readsAgain = this.#doubt === 'behind' || (this.#doubt === 'lost' && this.#value !== undefined);
     return this.#version !== null && !readsAgain;
   }
 
@@ -197,7 +209,7 @@ class Watcher {
     const { signal, onFailure, jitterSeconds, spareAfterMs = DEFAULT_SPARE_AFTER_MS } = this.#options;
     const read = this.#request(minVersion, { waits: false });
     const classifyAttempt = (attempt: Attempt) =>
-      classify(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
+      classify(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options, this.#copy);
     const first = await this.#spare.ask({
       outgoing: this.#request(minVersion, { waits: true }),
       probe: this.#isLongPoll ? read : null,
@@ -236,12 +248,14 @@ class Watcher {
     return classified;
   }
 
-  #classifySpare(attempt: Attempt, outcome: AttemptResult<MetadataState | Unchanged>): SpareVerdict {
+  #classifySpare(attempt: Attempt, outcome: AttemptResult<Seen>): SpareVerdict {
     if (outcome.type !== 'done' || isStale(attempt.result)) return 'unusable';
     // The watch needs the response to a plain read even without a change: only then does it begin to wait.
     if (!this.#isLongPoll) return 'changed';
-    const seen = outcome.value;
-    return 'unchanged' in seen || this.#isKnown(seen, textOf(seen, attempt)) ? 'unchanged' : 'changed';
+    const { state, isWhole } = outcome.value;
+    if ('unchanged' in state) return 'unchanged';
+    if (!this.#isKnown(state)) return 'changed';
+    return isWhole && this.#copy !== null ? 'resent' : 'unchanged';
   }
 
   #request(minVersion: number, { waits }: { readonly waits: boolean }): Outgoing {
@@ -253,7 +267,9 @@ class Watcher {
       tree,
       network,
     } = this.#options;
-    const at = (query: Query) => targetOf(tree ?? '', this.#path, { ...query, network });
+    // An older node ignores these parameters, and responds without an envelope.
+    const patch = tree === undefined && { patch: 'true', base: this.#copy?.cursor };
+    const at = (query: Query) => targetOf(tree ?? '', this.#path, { ...query, ...patch, network });
     const accept = { accept: 'application/json' };
     if (this.#doubt === 'behind') {
       // A linearizable read includes every version that this cluster ever showed. An older response comes from a new one.
@@ -265,8 +281,8 @@ class Watcher {
       const target = at({ consistency });
       return { method: 'GET', target, headers, timeLimitMs: attemptTimeoutMs };
     }
-    // With this tag, the node returns 304 without a body if nothing has changed. On the manage port, the tag also takes the
-    // place of `prev_version`.
+    // With this tag and without a base, the node returns 304 if nothing has changed. On the manage port, the tag also takes
+    // the place of `prev_version`.
     const tagged = { ...headers, 'if-none-match': `"${this.#version}.json"` };
     if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
     // A node can't wait for changes after version 0, the version of an empty cluster. So read again every second.
@@ -298,29 +314,29 @@ class Watcher {
   #beginAnew(newest: number, version: number): void {
     this.#connection.beginAnew(newest, version);
     this.#version = null;
-    this.#text = undefined;
+    this.#value = undefined;
   }
 
   /** Remembers the state in a response. Returns it if it differs from the last one, else null. */
-  #note(seen: MetadataState | Unchanged, attempt: Attempt): MetadataState | null {
-    const text = textOf(seen, attempt);
-    const isKnown = this.#isKnown(seen, text);
-    this.#connection.noteVersion(seen.version);
-    this.#version = Math.max(this.#version ?? 0, seen.version);
-    if ('unchanged' in seen) return null;
+  #note({ state, copy }: Seen): MetadataState | null {
+    const isKnown = 'unchanged' in state || this.#isKnown(state);
+    this.#connection.noteVersion(state.version);
+    this.#version = Math.max(this.#version ?? 0, state.version);
+    if ('unchanged' in state) return null;
+    this.#copy = copy;
     // Don't remember a 404 that only its version makes look known. When a host loses its address, the 404 may have the
     // version `since`, at which the caller got content. The next 404 must then count as a change.
-    if (!isKnown || text !== null) this.#text = text;
-    return isKnown ? null : seen;
+    if (!isKnown || state.found) this.#value = state.found ? state.value : null;
+    return isKnown ? null : state;
   }
 
   /**
    * Whether the caller already has this state. A node may send an unchanged state: on a time-out, or when it no longer knows the
    * changes since a version.
    */
-  #isKnown({ version }: MetadataState | Unchanged, text: string | null): boolean {
-    if (this.#text !== undefined) return text === this.#text;
-    return this.#version !== null && version <= this.#version;
+  #isKnown(state: MetadataState): boolean {
+    if (this.#value === undefined) return this.#version !== null && state.version <= this.#version;
+    return changedPaths(this.#value ?? undefined, state.found ? state.value : undefined).length === 0;
   }
 
   async #recover(attempt: Attempt, reason: string): Promise<void> {
@@ -337,11 +353,6 @@ class Watcher {
   }
 }
 
-/** The body of a state. Null: no content. */
-function textOf(seen: MetadataState | Unchanged, { result }: Attempt): string | null {
-  return 'value' in seen && result.type === 'answer' ? result.text : null;
-}
-
 /** Whether the node responded, but does not have this version. */
 function isBehind({ result }: Attempt, minVersion: number): boolean {
   const version = result.type === 'answer' ? versionOf(result) : null;
@@ -352,16 +363,20 @@ function classify(
   { result }: Attempt,
   minVersion: number,
   { tree }: WatchSettings,
-): AttemptResult<MetadataState | Unchanged> {
+  copy: Copy | null,
+): AttemptResult<Seen> {
   if (result.type === 'failed') return { type: 'failed', reason: result.reason, mayHaveApplied: false };
   const refusal = tree === undefined ? null : refuseMetadataPort(result);
   if (refusal !== null) return refusal;
-  if (result.status !== 304)
-    return classifyState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
+  if (result.headers['x-metad-envelope'] !== undefined) return classifyPatched(result, minVersion, copy);
+  if (result.status !== 304) {
+    const plain = classifyState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
+    return plain.type === 'done' ? done({ state: plain.value, copy: null, isWhole: true }) : plain;
+  }
   const version = versionOf(result);
   return version === null || version < minVersion
     ? unusable(
         'may have outdated data: it returned status 304 (Not Modified) with no version, or with an older version than the watch requires',
       )
-    : done({ unchanged: true, version });
+    : done({ state: { unchanged: true, version }, copy, isWhole: false });
 }

@@ -117,8 +117,8 @@ describe('watch', () => {
       { found: false, version: 5 },
       { found: true, value: 'back', version: 6 },
     ]);
-    expect(node.received[0]?.target).toBe('/a');
-    expect(node.received[1]?.target).toBe('/a?wait=true&prev_version=1&timeout=7');
+    expect(node.received[0]?.target).toBe('/a?patch=true');
+    expect(node.received[1]?.target).toBe('/a?wait=true&prev_version=1&timeout=7&patch=true');
     expect(node.received[1]?.headers['x-metad-version']).toBe('1');
   });
 
@@ -142,7 +142,9 @@ describe('watch', () => {
     const client = clientOf([node.url]);
     new Watching(client, '/a', { waitSeconds: 7, claim: () => claim });
     const sends = (query: string) =>
-      waitFor(() => expect([state.held, node.received.at(-1)?.target]).toEqual([1, `/a?wait=true&${query}`]));
+      waitFor(() =>
+        expect([state.held, node.received.at(-1)?.target]).toEqual([1, `/a?wait=true&${query}&patch=true`]),
+      );
     await sends('prev_version=1&timeout=7&applied=1');
     state.set(3, 'first');
     await sends('prev_version=3&timeout=7&applied=3');
