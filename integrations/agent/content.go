@@ -71,7 +71,7 @@ func (s snapshot) at(key string) any {
 }
 
 // contentOf returns the bytes that the destination should have.
-func contentOf(r config.Resource, s snapshot, fileChecks render.FileChecks) ([]byte, error) {
+func contentOf(r config.Resource, s snapshot, cache *render.Cache, fileChecks render.FileChecks) ([]byte, error) {
 	if r.Src == "" {
 		return encode(s.at(r.Keys[0]))
 	}
@@ -84,7 +84,7 @@ func contentOf(r config.Resource, s snapshot, fileChecks render.FileChecks) ([]b
 	if err != nil {
 		return nil, err
 	}
-	return render.Render(filepath.Base(r.Src), text, store, fileChecks)
+	return cache.Render(filepath.Base(r.Src), text, store, fileChecks)
 }
 
 func flatten(store render.Store, key string, value any) {

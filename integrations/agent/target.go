@@ -40,6 +40,7 @@ type target struct {
 	// The template's fingerprint, and the results of its `fileExists` calls, at the last render.
 	template   fingerprint
 	fileChecks render.FileChecks
+	lastRender render.Cache
 	// How often the file was replaced since `markDue`; see maxReplacements.
 	replacements int
 	// Agent.progress after the last replacement.
@@ -108,7 +109,7 @@ func (t *target) plan() (*change, *failure) {
 		return nil, &failure{client.Install, err}
 	}
 	t.template, t.fileChecks = fingerprintOf(t.Src), render.FileChecks{}
-	content, renderErr := contentOf(t.Resource, values, t.fileChecks)
+	content, renderErr := contentOf(t.Resource, values, &t.lastRender, t.fileChecks)
 	c := &change{old: old, wanted: t.fileWith(content, old)}
 	denied := t.accessError()
 	maybeDenied := cmp.Or(denied, t.suspectedAccessError(values))

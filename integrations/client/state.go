@@ -47,50 +47,60 @@ var errUnregistered = errors.New("this machine is not registered yet")
 // Tree is a branch of the metadata. Each member is a string or a Tree.
 type Tree = map[string]any
 
-// state parses the response. It requires a version, because a 404 without one may come from a proxy, and does not mean that
-// the path is missing.
-func (r response) state() (State, error) {
+// state parses the response, and applies a patch to `base`. It requires a version, because a 404 without one may come from a
+// proxy, and does not mean that the path is missing.
+func (r response) state(base snapshot) (snapshot, error) {
 	if r.header.Get("X-Metad-Unregistered") != "" {
-		return State{}, errUnregistered
+		return snapshot{}, errUnregistered
 	}
 	if r.status != http.StatusOK && r.status != http.StatusNotFound {
-		return State{}, r.refusal()
+		return snapshot{}, r.refusal()
 	}
 	isJSON := strings.HasPrefix(r.header.Get("Content-Type"), "application/json")
 	hasVersion := r.header.Get("X-Metad-Version") != ""
 	switch {
 	case hasVersion && r.header.Get("X-Metad-Envelope") == "":
-		return r.plainState(isJSON)
+		state, err := r.plainState(isJSON)
+		return snapshot{State: state}, err
 	case isJSON:
-		return r.envelopedState()
+		return r.envelopedState(base)
 	}
-	return State{}, fmt.Errorf("the response has status %d but no version; a proxy generated the response, or removed the headers of an older node", r.status)
+	return snapshot{}, fmt.Errorf("the response has status %d but no version; a proxy generated the response, or removed the headers of an older node", r.status)
 }
 
 // envelopedState reads an envelope: a JSON body with the version beside the value, for proxies that drop response headers.
-func (r response) envelopedState() (State, error) {
+func (r response) envelopedState(base snapshot) (snapshot, error) {
 	var envelope struct {
 		Version *uint64
 		Stale   *bool
 		Value   any
 		Access  Access
+		Cursor  string
+		Base    string
+		Patch   Tree
 	}
 	err := json.Unmarshal(r.body, &envelope)
+	if err == nil && envelope.Patch != nil {
+		if _, isTree := base.Value.(Tree); !isTree || base.cursor == "" || envelope.Base != base.cursor {
+			return snapshot{}, errors.New("the response has a patch for another base than the client's copy")
+		}
+		envelope.Value = merged(base.Value, envelope.Patch)
+	}
 	isMissing := r.status == http.StatusNotFound
 	if err != nil || envelope.Version == nil || envelope.Stale == nil || isMissing != (envelope.Value == nil) {
-		return State{}, fmt.Errorf("the response has status %d, but the body is not the expected JSON envelope with a version and a value", r.status)
+		return snapshot{}, fmt.Errorf("the response has status %d, but the body is not the expected JSON envelope with a version and a value", r.status)
 	}
 	if !isMissing && !isValue(envelope.Value) {
-		return State{}, errNoValue
+		return snapshot{}, errNoValue
 	}
 	state := State{Version: *envelope.Version, Value: envelope.Value, Stale: *envelope.Stale}
 	switch envelope.Access {
 	case AccessOwn, AccessRange, AccessForbidden, AccessNone:
 		state.Access = envelope.Access
 	case "changed":
-		return State{}, errHandover
+		return snapshot{}, errHandover
 	}
-	return state, nil
+	return snapshot{state, envelope.Cursor}, nil
 }
 
 // plainState reads the response of a node that knows no envelope.

@@ -17,12 +17,12 @@ const staleWait = 5 * time.Second
 const renewHeader = "X-Metad-Renew"
 
 // Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is bootstrapped again.
-// It is not safe for concurrent use.
+// It downloads only what has changed, but returns whole values, which belong to the caller. It is not safe for concurrent use.
 type Watch struct {
 	client *Client
 	path   string
 	node   int
-	last   State
+	last   snapshot
 	// Whether a linearizable read has succeeded. Until then, a state may be older than one that an earlier process has seen.
 	isProven bool
 	// Whether the next request may be a long poll. After a failure it must be a plain read, because a long poll would miss
@@ -47,7 +47,7 @@ func (w *Watch) Doubt() {
 
 // Read queries each node at most once, and returns the state of the first current one. Without one, it returns the newest stale state.
 func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
-	var best *State
+	var best *snapshot
 	var problems []error
 	first, nodes := w.node, w.client.nodes
 	for i := range nodes {
@@ -77,13 +77,13 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		w.client.options.Log.Warn("no node is up to date, so the metadata may be stale", "path", w.path, "version", best.Version)
 	}
 	w.last = *best
-	return *best, nil
+	return best.export(), nil
 }
 
-func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State, error) {
+func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (snapshot, error) {
 	state, err := w.ask(ctx, node, w.request(claim))
 	if err != nil {
-		return State{}, err
+		return snapshot{}, err
 	}
 	if !state.Stale && (!w.isProven || state.Version < w.last.Version) {
 		// A linearizable read returns at least every version that this cluster has ever shown. If it is still older than our
@@ -100,7 +100,7 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State
 		state.Stale = true
 	}
 	if state.Version < w.last.Version {
-		return State{}, fmt.Errorf("the node is behind: it has version %d, but the client has seen version %d", state.Version, w.last.Version)
+		return snapshot{}, fmt.Errorf("the node is behind: it has version %d, but the client has seen version %d", state.Version, w.last.Version)
 	}
 	return state, nil
 }
@@ -131,7 +131,7 @@ func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, ren
 			w.failures++
 		} else if !state.Stale && w.isProven {
 			w.last = state
-			return state, nil
+			return state.export(), nil
 		}
 	}
 	// The first failover has no pause.
@@ -144,7 +144,7 @@ func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, ren
 	return state, err
 }
 
-func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, renews bool) (State, error) {
+func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, renews bool) (snapshot, error) {
 	r := w.request(claim)
 	r.hold = max(min(w.client.options.Wait, atMost), time.Millisecond)
 	if w.last.Stale {
@@ -158,15 +158,19 @@ func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, ren
 		r.isIdle = w.wasRenewed
 	}
 	r.query.Set("wait", "true")
+	// Only long polls have a base. So the read that follows a failure replaces a copy that may have come from a damaged node.
+	if w.last.cursor != "" {
+		r.query.Set("base", w.last.cursor)
+	}
 	r.query.Set("prev_version", strconv.FormatUint(w.last.Version, 10))
 	r.query.Set("timeout", strconv.FormatFloat(r.hold.Seconds(), 'f', 3, 64))
 	asked := time.Now()
 	state, err := w.ask(ctx, w.client.nodes[w.node], r)
 	if err != nil {
-		return State{}, err
+		return snapshot{}, err
 	}
 	if state.Version < w.last.Version {
-		return State{}, fmt.Errorf("the node has only version %d, which is older than a version that the client has already seen", state.Version)
+		return snapshot{}, fmt.Errorf("the node has only version %d, which is older than a version that the client has already seen", state.Version)
 	}
 	if state.Version == w.last.Version {
 		// A proxy or a stopping node may respond to a long poll at once. Pause, so that the watch does not spin.
@@ -179,17 +183,21 @@ func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, ren
 func (w *Watch) request(claim Claim) request {
 	query := claim.query()
 	query.Set("envelope", "true")
+	query.Set("patch", "true")
 	return request{method: http.MethodGet, path: w.path, query: query, header: http.Header{"Accept": {"application/json"}}}
 }
 
-func (w *Watch) ask(ctx context.Context, node *url.URL, r request) (State, error) {
+func (w *Watch) ask(ctx context.Context, node *url.URL, r request) (snapshot, error) {
 	answer, err := w.client.send(ctx, node, r)
 	if err != nil {
-		return State{}, err
+		return snapshot{}, err
 	}
 	if answer.status == http.StatusNoContent && r.header[renewHeader] != nil {
 		w.wasRenewed = true
 		return w.last, nil
 	}
-	return answer.state()
+	if !r.query.Has("base") {
+		return answer.state(snapshot{})
+	}
+	return answer.state(w.last)
 }

@@ -12,13 +12,17 @@ const MaxBytes = 64 << 20
 
 // Check finds syntax errors and unknown functions.
 func Check(name, text string) error {
-	_, err := parse(name, text, nil, nil)
+	_, err := parse(name, text, functions(nil, nil))
 	return err
 }
 
 // Render returns the whole result, or an error. It records the results of `fileExists` in fileChecks.
 func Render(name, text string, store Store, fileChecks FileChecks) ([]byte, error) {
-	parsed, err := parse(name, text, store, fileChecks)
+	return execute(name, text, functions(store, fileChecks))
+}
+
+func execute(name, text string, functions template.FuncMap) ([]byte, error) {
+	parsed, err := parse(name, text, functions)
 	if err != nil {
 		return nil, err
 	}
@@ -29,8 +33,8 @@ func Render(name, text string, store Store, fileChecks FileChecks) ([]byte, erro
 	return result.buffer.Bytes(), nil
 }
 
-func parse(name, text string, store Store, fileChecks FileChecks) (*template.Template, error) {
-	return template.New(name).Funcs(functions(store, fileChecks)).Parse(text)
+func parse(name, text string, functions template.FuncMap) (*template.Template, error) {
+	return template.New(name).Funcs(functions).Parse(text)
 }
 
 type limitedBuffer struct {

@@ -17,6 +17,7 @@ const versionHeader, staleHeader = "X-Metad-Version", "X-Metad-Stale"
 
 var (
 	entityTag = regexp.MustCompile(`"(\d{1,16})(?:\.(?:text|json|yaml))?"`)
+	cursor    = regexp.MustCompile(`^(\d+)\.\d+\.[\w-]+$`)
 	// The data of an event are one line of JSON, so no value can pose as an id.
 	eventID = regexp.MustCompile(`\nid: (\d{1,16})\n`)
 )
@@ -30,6 +31,12 @@ func parseVersion(text string) uint64 {
 		return version
 	}
 	return 0
+}
+
+// cursorVersion returns the version at the start of a cursor, which describes a client's copy in a request for patches. It returns
+// any other text unchanged.
+func cursorVersion(text string) string {
+	return cursor.ReplaceAllString(text, "$1")
 }
 
 // requestedVersions holds the versions that a guest's request specifies. The nodes parse them the same way, in
@@ -52,17 +59,22 @@ func readRequestedVersions(incoming *http.Request) (requested requestedVersions)
 	if header["Last-Event-Id"] == nil {
 		event = query.Get("last_event_id")
 	}
+	var base string
+	if strings.EqualFold(query.Get("patch"), "true") && header["Last-Event-Id"] == nil {
+		base = query.Get("base")
+	}
+	event, base = cursorVersion(event), cursorVersion(base)
 	var tagged uint64
 	for _, tag := range entityTag.FindAllStringSubmatch(strings.Join(header["If-None-Match"], ","), -1) {
 		tagged = max(tagged, parseVersion(tag[1]))
 	}
-	requested.newest = max(parseVersion(previous), parseVersion(event), tagged, parseVersion(query.Get("min_version")),
-		parseVersion(header.Get(versionHeader)))
-	requested.hasStart = previous == "0" || parseVersion(previous) > 0 || tagged > 0
+	requested.newest = max(parseVersion(previous), parseVersion(event), parseVersion(base), tagged,
+		parseVersion(query.Get("min_version")), parseVersion(header.Get(versionHeader)))
+	requested.hasStart = previous == "0" || parseVersion(previous) > 0 || parseVersion(base) > 0 || tagged > 0
 	if previous == "0" {
 		requested.kept = previous
 	} else if requested.newest > 0 {
-		requested.kept = strconv.FormatUint(cmp.Or(parseVersion(previous), parseVersion(event), tagged, requested.newest), 10)
+		requested.kept = strconv.FormatUint(cmp.Or(parseVersion(previous), parseVersion(event), parseVersion(base), tagged, requested.newest), 10)
 	}
 	return requested
 }
