@@ -80,6 +80,8 @@ const TABLES = {
     'private-keys',
     'layers',
     'events',
+    'patch-streams',
+    'patch-polls',
     'all joins',
     'growth',
   ],
@@ -125,7 +127,7 @@ test('invalid options print the usage', () => {
     ['--passes', '1.5'],
     ['write', '--members', '20'],
     ['app-cluster', '--members', '20,x'],
-    ['app-cluster', '--servers', 'etcd'],
+    ['app-cluster', '--servers', 'consul'],
     ['overload', '--servers', 'floor'],
   ]) {
     const { status, stderr } = run(...args);

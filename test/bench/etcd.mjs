@@ -47,6 +47,19 @@ export async function startEtcd(dir, advertise, wrapper, extraFlags) {
   };
 }
 
+/** Starts a cluster of one member with default settings. */
+export async function startSingleEtcd(dir) {
+  const [client = 0, peer = 0] = await reservePorts(2);
+  const [clientUrl, peerUrl] = [client, peer].map((port) => `http://127.0.0.1:${port}`);
+  const child = start('etcd', [
+    ...['--data-dir', join(dir, 'etcd'), '--log-level', 'error', '--initial-cluster', `default=${peerUrl}`],
+    ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
+    ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
+  ]);
+  await findLeader([{ client, child }]);
+  return { port: client, manage: client, child };
+}
+
 /** Waits for a leader and returns it. */
 async function findLeader(members) {
   for (const deadline = Date.now() + READY_LIMIT_MS; Date.now() < deadline; await sleep(100)) {

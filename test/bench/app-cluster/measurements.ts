@@ -10,6 +10,8 @@ import { changeWrite, joinWrite, type Layout, MIN_ENTRY_BYTES, setUpWrites, type
 export interface Case extends Layout, Partial<Pick<Following, 'path' | 'accept' | 'query'>> {
   /** The original Metad does not run this case. */
   readonly isMetadOnly?: boolean;
+  /** The members request patches. etcd runs only these cases. */
+  readonly usesPatches?: boolean;
   /** The members join one by one, instead of one value changing. */
   readonly grows?: boolean;
 }
@@ -56,6 +58,10 @@ export async function measureCase(run: Run): Promise<Result> {
 function followingOf({ name, workload, count }: Run, { port }: AppServer): Following {
   const { path = '/self', accept = 'application/json', query = '', rules, grows = false } = workload;
   const common = { port, path, minBytes: count * MIN_ENTRY_BYTES };
+  if (workload.usesPatches) {
+    const changesFrom = name === 'etcd' ? name : 'metad';
+    return { ...common, accept, changesFrom, sendsVersion: false, hasPrivateTokens: rules === 'private' };
+  }
   if (name === 'floor')
     return { ...common, accept: 'application/json', sendsVersion: true, hasPrivateTokens: false };
   // A long poll of /self on the original Metad returns the version from before the change, so a client that passes it on
@@ -68,7 +74,11 @@ function followingOf({ name, workload, count }: Run, { port }: AppServer): Follo
 async function measureChanges(run: Run, server: AppServer, members: Members): Promise<Cost> {
   const { workload, count, seconds, passes } = run;
   const version = await server.version();
-  for (let member = 0; member < count; member += 1) await members.add(member, version);
+  for (let member = 0; member < count; member += 1) {
+    await members.add(member, version);
+    // These members begin with the whole document. Thousands of such responses at once would exceed the node's budget.
+    if (workload.usesPatches && (member % 50 === 49 || member === count - 1)) await members.untilReady();
+  }
   await server.clock.untilIdle();
   let change = 0;
   const repeat = async (atLeast: number): Promise<Cost[]> => {

@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { until } from '../cells.mjs';
+import { ChangeMessages, ETCD_WATCH } from './change-messages.ts';
 import { MarkFinder, ResponseReader } from './responses.ts';
 import { addressOf, MARKS } from './workload.ts';
 
@@ -13,12 +14,15 @@ export interface Following {
   /** Further parameters, such as `&envelope=true`. */
   readonly query?: string;
   readonly sendsVersion: boolean;
+  /** `metad`: the members request patches. `etcd`: they watch the cluster's keys through etcd's JSON gateway. */
+  readonly changesFrom?: 'metad' | 'etcd';
   /** A response with a change must contain the member's own token, and no response may contain another. */
   readonly hasPrivateTokens: boolean;
   /** The least size of a response with a change. */
   readonly minBytes: number;
 }
 
+const MAX_CHANGE_BYTES = 1024;
 const RETRY_MS = 100;
 const CHANGE_LIMIT_MS = 20 * 60_000;
 /** All connections read into this buffer. */
@@ -34,6 +38,8 @@ export class Members {
   readonly #sockets = new Map<number, Socket>();
   /** The latest change that each member has received. */
   readonly #changes = new Map<number, number>();
+  /** The members that have received a response. */
+  readonly #ready = new Set<number>();
   #lastArrivalAt = 0;
   #rereadChange = 0;
   #isClosed = false;
@@ -46,6 +52,12 @@ export class Members {
   add(member: number, version?: string): Promise<void> {
     this.#changes.set(member, 0);
     return this.#connect(member, version);
+  }
+
+  /** Waits until every member has received a first response. */
+  async untilReady(): Promise<void> {
+    const isReady = () => this.#isClosed || this.#ready.size === this.#changes.size;
+    await until(isReady, { limitMs: CHANGE_LIMIT_MS, what: 'the first response of each member' });
   }
 
   /** Waits until every member has received `change`. Returns the `performance.now()` of the last arrival. */
@@ -78,32 +90,42 @@ export class Members {
   }
 
   #connect(member: number, firstVersion: string | undefined): Promise<void> {
-    const { port, accept, hasPrivateTokens } = this.#following;
+    const { port, accept, hasPrivateTokens, changesFrom } = this.#following;
     const [changes, tokens] = [new MarkFinder(MARKS.change), new MarkFinder(MARKS.token)];
     let [status, size, version] = [0, 0, firstVersion];
-    const ask = (): void => void socket.write(this.#requestOf(member, version));
-    const reader = new ResponseReader({
-      head: (newStatus, newVersion) => {
-        status = newStatus;
-        if (status === 200) version = newVersion ?? version;
+    const small = changesFrom && new ChangeMessages(changesFrom);
+    const ask = (): void => void socket.write(this.#requestOf(member, version, small?.cursor));
+    const scan = (piece: Buffer): void => {
+      changes.feed(piece);
+      if (hasPrivateTokens) tokens.feed(piece);
+    };
+    const reader = new ResponseReader(
+      {
+        head: (newStatus, newVersion) => {
+          status = newStatus;
+          if (status === 200) version = newVersion ?? version;
+        },
+        body: (piece) => {
+          size += piece.length;
+          if (small === undefined) scan(piece);
+          else small.feed(piece);
+        },
+        end: () => {
+          if (small !== undefined) scan(small.takeValues());
+          const body = { size, changes: changes.take(), tokens: tokens.take() };
+          size = 0;
+          if (status !== 200) {
+            this.#fail(member, `got status ${status}`);
+            setTimeout(ask, RETRY_MS);
+            return;
+          }
+          if (accept !== EVENT_STREAM && changesFrom !== 'etcd') ask();
+          this.#check(member, body);
+          if (changesFrom !== 'metad' || small?.cursor !== '') this.#ready.add(member);
+        },
       },
-      body: (piece) => {
-        size += piece.length;
-        changes.feed(piece);
-        if (hasPrivateTokens) tokens.feed(piece);
-      },
-      end: () => {
-        const body = { size, changes: changes.take(), tokens: tokens.take() };
-        size = 0;
-        if (status !== 200) {
-          this.#fail(member, `got status ${status}`);
-          setTimeout(ask, RETRY_MS);
-          return;
-        }
-        if (accept !== EVENT_STREAM) ask();
-        this.#check(member, body);
-      },
-    });
+      changesFrom === 'etcd',
+    );
     const callback = (length: number): boolean => {
       this.bytes += length;
       reader.feed(READ_BUFFER.subarray(0, length));
@@ -128,8 +150,10 @@ export class Members {
     return new Promise((resolve) => socket.once('connect', resolve).once('close', () => resolve()));
   }
 
-  #requestOf(member: number, version: string | undefined): string {
-    const { path, accept, query = '', sendsVersion } = this.#following;
+  #requestOf(member: number, version: string | undefined, cursor = ''): string {
+    const { path, accept, sendsVersion, changesFrom } = this.#following;
+    if (changesFrom === 'etcd') return ETCD_WATCH;
+    const query = changesFrom === 'metad' ? `&patch=true&base=${cursor}` : (this.#following.query ?? '');
     const waits = version !== undefined && accept !== EVENT_STREAM;
     const wait = waits ? `wait=true&timeout=600${sendsVersion ? `&prev_version=${version}` : ''}` : '';
     const headers = `Host: localhost\r\nAccept: ${accept}\r\nX-Forwarded-For: ${addressOf(member)}\r\n`;
@@ -140,7 +164,7 @@ export class Members {
     member: number,
     { size, changes, tokens }: { size: number; changes: number[]; tokens: number[] },
   ): void {
-    const { hasPrivateTokens, minBytes } = this.#following;
+    const { hasPrivateTokens, minBytes, changesFrom } = this.#following;
     const foreign = tokens.find((owner) => owner !== member);
     if (foreign !== undefined) this.#abort(member, `received the token of member ${foreign}`);
     // A response can contain the changed value several times, and no copy may be outdated.
@@ -148,8 +172,10 @@ export class Members {
     if (changes.some((other) => other !== change))
       this.#abort(member, `received a mix of the changes ${changes}`);
     if (change <= (this.#changes.get(member) ?? 0)) return;
-    if (hasPrivateTokens && tokens.length === 0) this.#abort(member, 'did not receive its own token');
-    if (size < minBytes) this.#abort(member, `received ${size} bytes instead of at least ${minBytes}`);
+    if (changesFrom !== undefined) {
+      if (size >= MAX_CHANGE_BYTES) this.#fail(member, `received ${size} bytes for one changed value`);
+    } else if (hasPrivateTokens && tokens.length === 0) this.#abort(member, 'did not receive its own token');
+    else if (size < minBytes) this.#abort(member, `received ${size} bytes instead of at least ${minBytes}`);
     this.#changes.set(member, change);
     this.#lastArrivalAt = performance.now();
   }

@@ -50,14 +50,17 @@ export interface ResponseListener {
 /** Splits the bytes of one connection into responses. An event stream is split further, into its events. */
 export class ResponseReader {
   readonly #listener: ResponseListener;
+  readonly #hasLineEvents: boolean;
   #expected: 'head' | 'body' | 'chunk size' | 'chunk' | 'trailer' = 'head';
   #text = '';
   #missingBytes = 0;
   #isStream = false;
   #endsInNewline = false;
 
-  constructor(listener: ResponseListener) {
+  /** With `hasLineEvents`, the response is a stream in which each line is an event. */
+  constructor(listener: ResponseListener, hasLineEvents = false) {
     this.#listener = listener;
+    this.#hasLineEvents = hasLineEvents;
   }
 
   feed(bytes: Buffer): void {
@@ -91,7 +94,7 @@ export class ResponseReader {
 
   #readHead(head: string): void {
     const length = /^content-length: (\d+)/im.exec(head)?.[1];
-    this.#isStream = /^content-type: text\/event-stream/im.test(head);
+    this.#isStream = this.#hasLineEvents || /^content-type: text\/event-stream/im.test(head);
     this.#listener.head(Number(head.slice(9, 12)), /^x-metad-version: (\d+)/im.exec(head)?.[1]);
     [this.#expected, this.#missingBytes] =
       length === undefined ? ['chunk size', 0] : ['body', Number(length)];
@@ -114,7 +117,7 @@ export class ResponseReader {
       this.#listener.body(piece.subarray(at, end || piece.length));
       this.#endsInNewline = end > 0;
       at = end || piece.length;
-      if (isEmptyLine) this.#listener.end();
+      if (isEmptyLine || (this.#hasLineEvents && end > 0)) this.#listener.end();
     }
   }
 

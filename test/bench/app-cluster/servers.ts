@@ -1,9 +1,11 @@
 import type { ChildProcess } from 'node:child_process';
 import { send } from '../../../examples/learner-capacity/fleet.ts';
 import { CpuClock } from '../cpu-clock.ts';
+import { etcdVersion, startSingleEtcd } from '../etcd.mjs';
 import { FleetNode, originalVersion, startEmptyOriginal, urlOf } from '../fleet/servers.ts';
 import { startBare } from '../processes.mjs';
 import { COMPARED_RELEASE } from '../suites/last-release.ts';
+import { etcdPutOf } from './change-messages.ts';
 import { addressOf, type Write } from './workload.ts';
 
 interface Process {
@@ -16,6 +18,7 @@ const STARTERS = {
   metad: (dir: string) => FleetNode.start(dir),
   [COMPARED_RELEASE]: (dir: string) => FleetNode.startRelease(dir, COMPARED_RELEASE),
   original: startEmptyOriginal,
+  etcd: startSingleEtcd,
   floor: async () => {
     const { port, child } = await startBare('app-floor.ts', {});
     return { port, manage: port, child };
@@ -27,7 +30,8 @@ export const SERVER_NAMES = Object.keys(STARTERS) as ServerName[];
 
 /** The last release is left out, because it needs minutes for one change with 1,000 members. */
 export function defaultServers(): ServerName[] {
-  return originalVersion() === null ? ['metad', 'floor'] : ['metad', 'original', 'floor'];
+  const original = originalVersion() === null ? [] : (['original'] as const);
+  return ['metad', ...original, 'floor', ...(etcdVersion() === null ? [] : (['etcd'] as const))];
 }
 
 export interface AppServer extends Process {
@@ -59,6 +63,11 @@ export async function startAppServer(
       return response.headers.get('x-metad-version') ?? '';
     },
   };
+  if (name === 'etcd') {
+    // The cost of a watch does not depend on the keys that stay the same, so etcd starts empty.
+    const write = (one: Write) => send('POST', `${urlOf(port)}/v3/kv/put`, etcdPutOf(one));
+    return { ...server, write, version: async () => '' };
+  }
   for (const write of writes) {
     await server.write(write);
     // The original Metad acknowledges a write before it can be read.

@@ -21,6 +21,9 @@ const CASES: Readonly<Record<string, Case>> = {
   layers: { layers: true, isMetadOnly: true },
   envelope: { query: '&envelope=true', isMetadOnly: true },
   events: { accept: EVENT_STREAM, isMetadOnly: true },
+  'patch-streams': { usesPatches: true, accept: EVENT_STREAM },
+  'patch-polls': { usesPatches: true },
+  'patch-private-streams': { usesPatches: true, accept: EVENT_STREAM, rules: 'private' },
   growth: { grows: true },
 };
 
@@ -35,10 +38,10 @@ export async function measureAppCluster(options: Options): Promise<void> {
   const scaled = (count: number): number => Math.max(Math.ceil(count * scale), MIN_SCALED_MEMBERS);
   const tables = { 'one change': [] as string[][], 'all joins': [] as string[][] };
   for (const [title, workload] of selected(CASES, only))
-    for (const count of new Set(members ?? (title === 'json' ? [20, 200, 1000] : [200]).map(scaled))) {
+    for (const count of new Set(members ?? defaultCountsOf(title, workload).map(scaled))) {
       const results = new Map<ServerName, Result>();
       for (const name of new Set(servers)) {
-        if (name === 'original' && workload.isMetadOnly) continue;
+        if (!runsOn(name, workload)) continue;
         const run: Run = { ...options, dir: join(dir, `${title}-${count}`), name, workload, count };
         const result = await measureCase(run).catch((cause: unknown) => {
           throw new Error(`${title} with ${count} members failed on ${name}`, { cause });
@@ -56,6 +59,7 @@ export async function measureAppCluster(options: Options): Promise<void> {
     'CPU ms',
     '/ original',
     '/ floor',
+    '/ etcd',
     'last member, ms',
     'sent MB',
     'failed',
@@ -65,6 +69,16 @@ export async function measureAppCluster(options: Options): Promise<void> {
     if (rows.length > 0) printTable([title, ...columns], rows);
 }
 
+function defaultCountsOf(title: string, { usesPatches }: Case): number[] {
+  if (usesPatches) return [200, 1000, 5000];
+  return title === 'json' ? [20, 200, 1000] : [200];
+}
+
+function runsOn(name: ServerName, { usesPatches, isMetadOnly }: Case): boolean {
+  if (usesPatches) return name === 'metad' || name === 'etcd';
+  return name !== 'etcd' && !(name === 'original' && isMetadOnly);
+}
+
 function rowsOf(title: string, count: number, results: ReadonlyMap<ServerName, Result>): string[][] {
   return [...results].map(([name, { cpuMs, lastMs, bytes, failed, peakMib }], i) => [
     ...(i === 0 ? [title, String(count)] : ['', '']),
@@ -72,6 +86,7 @@ function rowsOf(title: string, count: number, results: ReadonlyMap<ServerName, R
     digits(cpuMs, 1),
     digits(cpuMs / (results.get('original')?.cpuMs ?? Number.NaN), 3),
     digits(cpuMs / (results.get('floor')?.cpuMs ?? Number.NaN), 2),
+    digits(cpuMs / (results.get('etcd')?.cpuMs ?? Number.NaN), 2),
     digits(lastMs, 0),
     digits(bytes / 1e6, 2),
     String(failed),
