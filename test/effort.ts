@@ -22,6 +22,7 @@ export const SHORT_PASS = {
     'test/e2e/metadctl/transcript.test.ts',
     'test/e2e/operation/operators-week.test.ts',
     'test/e2e/upgrades/earlier-gateways.test.ts',
+    'test/e2e/upgrades/earlier-agents.test.ts',
     'test/e2e/upgrades/earlier-guests.test.ts',
     'test/e2e/upgrades/earlier-releases.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',

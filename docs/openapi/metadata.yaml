@@ -30,18 +30,38 @@ components:
         - type: object
           additionalProperties: { $ref: "#/components/schemas/Value" }
     Envelope:
-      description: The response body if the request has `envelope=true`
+      description: The response body if the request has `envelope=true`, or if it has `patch=true` and gets the whole value
       type: object
       required: [version, stale, value]
       properties:
         version: { type: integer }
         stale: { type: boolean }
         access: { type: string, enum: [own, range, forbidden, none, changed] }
+        cursor: { type: string, description: The `base` for the next request. Only present with `patch=true` }
         value:
           description: The requested value, or null if the status is 404
           anyOf:
             - $ref: "#/components/schemas/Value"
             - type: "null"
+    Patch:
+      description: A JSON Merge Patch (RFC 7396). Null removes a name and everything below it
+      type: object
+      additionalProperties:
+        anyOf:
+          - type: string
+          - type: "null"
+          - $ref: "#/components/schemas/Patch"
+    PatchEnvelope:
+      description: The response body if the request has `patch=true` and gets only what has changed
+      type: object
+      required: [version, stale, cursor, base, patch]
+      properties:
+        version: { type: integer }
+        stale: { type: boolean }
+        access: { type: string, enum: [own, range, forbidden, none] }
+        cursor: { type: string, description: The `base` for the next request }
+        base: { type: string, description: The cursor of the copy to which the patch applies }
+        patch: { $ref: "#/components/schemas/Patch" }
     NotFound:
       type: object
       required: [code, message, type]
@@ -173,7 +193,7 @@ components:
         schema: { type: number, minimum: 0 }
       - name: Last-Event-ID
         in: header
-        description: Resume an event stream after this version
+        description: Resume an event stream after the event with this id. With `patch=true`, it overrides `base`
         schema: { type: string }
       - name: last_event_id
         in: query
@@ -196,6 +216,14 @@ components:
         in: header
         description: The status to return instead of 503 to a guest that is not registered yet. Intended for proxies that retry every 503 on another node
         schema: { type: string, enum: ["425"] }
+      - name: patch
+        in: query
+        description: Respond with only what has changed since `base` if possible, as a PatchEnvelope, and otherwise with an Envelope. An event stream also sends `patch` events
+        schema: { type: boolean }
+      - name: base
+        in: query
+        description: The `cursor` of the previous response. Used with `patch=true`. If the node cannot use this cursor, it returns the whole value
+        schema: { type: string }
 
     readResponses: &readResponses
       "200":
@@ -209,6 +237,7 @@ components:
               anyOf:
                 - $ref: "#/components/schemas/Envelope"
                 - $ref: "#/components/schemas/Value"
+                - $ref: "#/components/schemas/PatchEnvelope"
           application/yaml:
             schema: { $ref: "#/components/schemas/Value" }
       "304":
@@ -251,6 +280,7 @@ components:
               anyOf:
                 - $ref: "#/components/schemas/Envelope"
                 - $ref: "#/components/schemas/Value"
+                - $ref: "#/components/schemas/PatchEnvelope"
       "425": *unregistered
 
     reportResponses: &reportResponses

@@ -67,6 +67,7 @@ test(`${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} wa
   await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
   expect(loop.tally.rounds).toBe(rounds);
   expect(loop.tally.reasons.seen).toBeGreaterThan(rounds * CLIENTS);
+  expect(loop.tally.clients.patches).toBeGreaterThan(rounds);
   expect(loop.faults.errors).toEqual([]);
   await expectNoFalseAlarm(cluster);
 });

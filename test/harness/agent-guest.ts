@@ -11,6 +11,8 @@ export class Guest {
   readonly address: string;
   /** Gets each piece of text that the agent sends to a node. */
   onSent: ((text: string) => void) | null = null;
+  /** The agent to start. Default: that of the current sources. */
+  program: string | undefined;
   readonly #servers: net.Server[] = [];
   readonly #nodes: string[] = [];
   #agent: ScriptProcess | null = null;
@@ -68,7 +70,7 @@ export class Guest {
   async start(...flags: string[]): Promise<ScriptProcess> {
     if (this.#nodes.length === 0) throw new Error('without a node, the agent would ask its default address');
     const script = this.path('agent.sh');
-    writeFileSync(script, `exec '${await buildAgent()}' "$@"\n`);
+    writeFileSync(script, `exec '${this.program ?? (await buildAgent())}' "$@"\n`);
     const folders = ['-confdir', this.folder, '-state-dir', this.path('state')];
     this.#agent = new ScriptProcess(script, [...this.#nodes, ...folders, ...flags]);
     return this.#agent;

@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import * as go from '../../release/go.ts';
 import { ROOT } from '../parts.ts';
+import { buildRelease, type Release } from './earlier-releases.ts';
 
 const CACHE = join(ROOT, 'node_modules/.cache/agent');
 
@@ -20,6 +21,12 @@ let builtGateway: Promise<string> | undefined;
 export function buildAgent(): Promise<string> {
   built ??= buildProgram('metad-agent');
   return built;
+}
+
+/** Like `buildAgent`, from the sources of a release. */
+export function buildEarlierAgent(release: Release): Promise<string> {
+  const module = join(dirname(buildRelease(release)), 'integrations');
+  return buildProgram(`metad-agent-${release}`, './cmd/metad-agent', module);
 }
 
 /** Builds `metad-gateway`. It changes the network, so run it only in a network namespace of the test. */

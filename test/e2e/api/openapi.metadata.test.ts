@@ -132,6 +132,17 @@ test.for([...DATA_READS, ...BOOT_READS])('%s', async ([name, path]) => {
   await expectStatus(name, 503, { path: `${path}?min_version=1000000` });
 });
 
+test('a patch', async () => {
+  const strict = (name: string) =>
+    schemaOf({ $ref: `#/components/schemas/${name}` }, description, { isStrict: true });
+  const whole = json(await expectStatus('GET /self', 200, { path: '/self?patch=true' }));
+  strict('Envelope').parse(whole);
+  await put('/v1/data/nodes/web/zone', { name: 'a' });
+  const path = `/self?patch=true&base=${Object(whole).cursor}`;
+  const patched = strict('PatchEnvelope').parse(json(await expectStatus('GET /self', 200, { path })));
+  expect(patched).toHaveProperty('patch.node.zone.name', 'a');
+});
+
 test('each query parameter takes a value of its schema', async () => {
   const values: Record<string, string> = { consistency: 'linearizable', step: 'check&failed=1' };
   Object.assign(values, { failed: '1&step=check', wait: 'true&timeout=0.01', max_lag: '60' });

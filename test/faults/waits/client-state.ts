@@ -1,8 +1,10 @@
 import { Random } from '@metad/raft-core/simulation';
 import type { Cluster } from '../../harness/cluster.ts';
+import { mergePatch } from '../../harness/merge-patch.ts';
 import type { Node } from '../../harness/node-set.ts';
 import type { ScriptProcess } from '../../harness/script-process.ts';
 import type { Viewer } from './checker.ts';
+import { MISSING, sorted } from './model-view.ts';
 import type { Recording } from './recording.ts';
 
 export interface ClientStateOptions extends Viewer {
@@ -18,6 +20,8 @@ export interface ClientTotals {
   woken: number;
   timeouts: number;
   reads: number;
+  /** Responses with a patch that is not empty. */
+  patches: number;
   /** Refusals by nodes that stop or catch up. */
   sentAway: number;
   /** Connections that were closed without an answer. */
@@ -32,13 +36,29 @@ export interface Asked {
   readonly atMs: number;
 }
 
+/** A response to a client that has requested patches. A missing path has the value null. */
+export interface PatchMessage {
+  readonly cursor: string;
+  readonly base?: string;
+  readonly patch?: object;
+  readonly value?: unknown;
+}
+
+/** From this age on, a node may send the whole document without a change. */
+const MIN_COPY_AGE_MS = 29 * 60_000;
+
 /** The state of a client: its node and its last answer. Records all its answers. */
 export class ClientState {
-  readonly tally: ClientTotals = { woken: 0, timeouts: 0, reads: 0, sentAway: 0, cut: 0 };
+  readonly tally: ClientTotals = { woken: 0, timeouts: 0, reads: 0, patches: 0, sentAway: 0, cut: 0 };
   readonly random: Random;
   readonly host: string;
   readonly path: string;
   readonly number: number;
+  /** Half of the clients request patches. Their cursor is empty before the first response. */
+  readonly usesPatches: boolean;
+  cursor = '';
+  #copy: unknown = null;
+  #wholeAtMs = 0;
   readonly #cluster: Cluster;
   readonly #recording: Recording;
   #version: number | null = null;
@@ -47,6 +67,7 @@ export class ClientState {
 
   constructor({ number, host, path, cluster, recording, seed }: ClientStateOptions) {
     this.number = number;
+    this.usesPatches = number % 14 >= 7;
     this.host = host;
     this.path = path;
     this.#cluster = cluster;
@@ -100,6 +121,23 @@ export class ClientState {
     const wokenFrom = isWoken ? before : null;
     const client = this.number;
     this.#recording.observe({ type: 'view', client, node: node.id, process, version, seen, wokenFrom });
+  }
+
+  /** Applies the message to the client's copy, and records the result like a whole response. */
+  seePatched(
+    asked: Asked,
+    message: PatchMessage,
+    { version, isWoken }: { version: number; isWoken: boolean },
+  ): void {
+    const { cursor, base, patch, value } = message;
+    const mayHaveExpired = patch === undefined && performance.now() - this.#wholeAtMs > MIN_COPY_AGE_MS;
+    if (patch === undefined) this.#wholeAtMs = performance.now();
+    else if (base !== this.cursor) this.problem(`a patch has the base ${base} instead of ${this.cursor}`);
+    else if (Object.keys(patch).length > 0) this.tally.patches += 1;
+    this.#copy = patch === undefined ? value : mergePatch(this.#copy, patch);
+    this.cursor = cursor;
+    const seen = this.#copy === null ? MISSING : sorted(this.#copy);
+    this.see(asked, { version, seen, isWoken: isWoken && !mayHaveExpired });
   }
 
   /** Records a connection that was closed without an answer after it had been accepted. */

@@ -68,11 +68,12 @@ export class StreamClient {
   }
 
   #open({ node }: Asked, signal: AbortSignal): Promise<http.IncomingMessage> {
-    const { host, path, version } = this.client;
+    const { host, version, usesPatches, cursor } = this.client;
+    const path = usesPatches ? `${this.client.path}?patch=true` : this.client.path;
     const headers = {
       Accept: 'text/event-stream',
       'X-Forwarded-For': host,
-      ...(version === null ? {} : { 'Last-Event-ID': `${version}` }),
+      ...(version === null ? {} : { 'Last-Event-ID': usesPatches ? cursor : `${version}` }),
     };
     return new Promise((resolve, reject) => {
       const options = { host: '127.0.0.1', port: node.ports.metadata, path, headers, agent: false, signal };
@@ -105,6 +106,14 @@ export class StreamClient {
     const id = fields.get('id');
     if (id === undefined) return false;
     const data = fields.get('data');
+    if (client.usesPatches) {
+      const parsed = JSON.parse(data ?? '');
+      const message = { cursor: id, ...(fields.get('event') === 'patch' ? parsed : { value: parsed }) };
+      const isWoken = client.version !== null;
+      if (isWoken) client.tally.woken += 1;
+      client.seePatched(asked, message, { version: Number.parseInt(id, 10), isWoken });
+      return false;
+    }
     // A heartbeat means that the visible data is unchanged up to its id.
     const isState = data !== undefined;
     const seen = !isState

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { json, type Reply, send, versionOf } from '../../harness/http.ts';
-import type { Asked, ClientState } from './client-state.ts';
+import type { Asked, ClientState, PatchMessage } from './client-state.ts';
 import { MISSING, sorted } from './model-view.ts';
 
 /** Much longer than a test, so that only a change can end such a wait. A lost wake-up is then noticed. */
@@ -82,6 +82,10 @@ export class WaitingClient {
   #request(waits: number | null): { readonly path: string; readonly headers: Record<string, string> } {
     const { host, path, version, number } = this.client;
     const headers: Record<string, string> = { Accept: 'application/json', 'X-Forwarded-For': host };
+    if (this.client.usesPatches) {
+      const wait = waits === null ? '' : `&wait=true&timeout=${waits}`;
+      return { path: `${path}?patch=true&base=${this.client.cursor}${wait}`, headers };
+    }
     if (version === null) return { path, headers };
     const hasTag = number % 5 === 3;
     if (hasTag) headers['If-None-Match'] = `"${version}.json"`;
@@ -101,7 +105,7 @@ export class WaitingClient {
 
   #look(reply: Reply, asked: Asked, waits: number | null): void {
     const { client } = this;
-    const seen = seenIn(reply, client.seen);
+    const seen = client.usesPatches && reply.status === 200 ? '' : seenIn(reply, client.seen);
     if (seen === null) {
       client.problem(`${reply.status} ${reply.text}`);
       return;
@@ -110,7 +114,9 @@ export class WaitingClient {
     const isSentAway = reply.headers.connection === 'close';
     const inTime = waits !== null && performance.now() - asked.atMs < waits * 1000 - TIMER_SLACK_MS;
     const isWoken = inTime && !isSentAway;
-    client.see(asked, { version: versionOf(reply), seen, isWoken });
+    const version = versionOf(reply);
+    if (client.usesPatches) client.seePatched(asked, json(reply) as PatchMessage, { version, isWoken });
+    else client.see(asked, { version, seen, isWoken });
     if (waits === null) client.tally.reads += 1;
     else if (isWoken) client.tally.woken += 1;
     else client.tally.timeouts += 1;
