@@ -2,6 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { assert } from '@metad/raft-core';
 import type { Answer } from '../http/answer.ts';
 import type { EventSink } from '../http/api-request.ts';
+import { inBatches } from '../http/node-http.ts';
 import type { Problem } from '../http/problem.ts';
 import type { ClientCopy } from '../patch/client-copy.ts';
 import { isEmptyPatch, patchStreamEvent } from '../patch/patch-answer.ts';
@@ -208,17 +209,18 @@ export class EventStream implements Timed {
   }
 
   /**
-   * Writes the pieces as fast as the client reads them. If the stream is stopped in the meantime, writes the rest at
-   * once.
+   * Writes the pieces as fast as the client reads them, one batch in each turn. If the stream is stopped in the meantime,
+   * writes the rest without waiting for the client.
    */
-  async #writeEvent(sink: EventSink, [first = '', ...others]: StateEvent['frame']): Promise<void> {
-    this.#write(sink, first);
-    this.#isWithinEvent = others.length > 0;
-    for (const piece of others) {
-      await this.#untilWritable();
-      await nextTurn();
-      if (this.#end === 'gone') return;
-      this.#write(sink, piece);
+  async #writeEvent(sink: EventSink, frame: StateEvent['frame']): Promise<void> {
+    for (const batch of inBatches(frame)) {
+      if (this.#isWithinEvent) {
+        await this.#untilWritable();
+        await nextTurn();
+        if (this.#end === 'gone') return;
+      }
+      for (const piece of batch) this.#write(sink, piece);
+      this.#isWithinEvent = true;
     }
     this.#isWithinEvent = false;
   }
