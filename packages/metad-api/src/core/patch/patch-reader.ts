@@ -19,7 +19,7 @@ import { Difference, type Edits } from './difference.ts';
 import { isEmptyPatch } from './patch-answer.ts';
 import { SharedPages, SharedReads } from './shared-reads.ts';
 
-/** `patch`, or why a client that has requested a patch gets the whole document. docs/metrics.md explains each reason. */
+/** `patch`, or why a client that has requested a patch gets the whole document. docs/api.md explains each reason. */
 const RESULTS = [
   'patch',
   'no_base',
