@@ -25,6 +25,9 @@ type Watch struct {
 	last   snapshot
 	// Whether a linearizable read has succeeded. Until then, a state may be older than one that an earlier process has seen.
 	isProven bool
+	// Whether the last linearizable read was refused because of an overload.
+	wasProofShed bool
+	overloads    overloads
 	// Whether the next request may be a long poll. After a failure it must be a plain read, because a long poll would miss
 	// that a new cluster has reached the same version with other data.
 	canWait bool
@@ -37,7 +40,7 @@ type Watch struct {
 
 // Watch returns a watch for the path. It sends no request yet.
 func (c *Client) Watch(path string) *Watch {
-	return &Watch{client: c, path: path, node: c.firstNode}
+	return &Watch{client: c, path: path, node: c.firstNode, overloads: overloads{}}
 }
 
 // Doubt tells the watch that another process may have seen a newer version. Its states are stale until a linearizable read succeeds.
@@ -46,10 +49,12 @@ func (w *Watch) Doubt() {
 }
 
 // Read queries each node at most once, and returns the state of the first current one. Without one, it returns the newest stale state.
+// If all nodes are overloaded, it first waits as long as they have requested.
 func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 	var best *snapshot
 	var problems []error
 	first, nodes := w.node, w.client.nodes
+	w.overloads.awaitAny(ctx, nodes)
 	for i := range nodes {
 		node := (first + i) % len(nodes)
 		state, err := w.readFrom(ctx, nodes[node], claim)
@@ -81,21 +86,19 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 }
 
 func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (snapshot, error) {
+	// Repeat only the refused read. An overloaded node rarely admits two reads in a row.
+	if w.wasProofShed {
+		if proven, err := w.prove(ctx, node); err == nil || w.wasProofShed {
+			return proven, err
+		}
+	}
 	state, err := w.ask(ctx, node, w.request(claim))
 	if err != nil {
 		return snapshot{}, err
 	}
 	if !state.Stale && (!w.isProven || state.Version < w.last.Version) {
-		// A linearizable read returns at least every version that this cluster has ever shown. If it is still older than our
-		// version, the cluster is a new one.
-		r := w.request(Claim{})
-		r.query.Set("consistency", "linearizable")
-		if proven, err := w.ask(ctx, node, r); err == nil {
-			if proven.Version < w.last.Version {
-				w.client.options.Log.Warn("the version has decreased, which means that the cluster was replaced; following the new cluster", "path", w.path, "version", proven.Version, "before", w.last.Version)
-			}
-			w.isProven, proven.Stale = true, false
-			return proven, nil
+		if proven, err := w.prove(ctx, node); err == nil || w.wasProofShed {
+			return proven, err
 		}
 		state.Stale = true
 	}
@@ -103,6 +106,22 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (snaps
 		return snapshot{}, fmt.Errorf("the node is behind: it has version %d, but the client has seen version %d", state.Version, w.last.Version)
 	}
 	return state, nil
+}
+
+// prove sends a linearizable read, which returns at least every version that this cluster has ever shown. If the result is still
+// older than the watch's version, the cluster is a new one.
+func (w *Watch) prove(ctx context.Context, node *url.URL) (snapshot, error) {
+	r := w.request(Claim{})
+	r.query.Set("consistency", "linearizable")
+	proven, err := w.ask(ctx, node, r)
+	if w.wasProofShed = isOverload(err); err != nil {
+		return proven, err
+	}
+	if proven.Version < w.last.Version {
+		w.client.options.Log.Warn("the version has decreased, which means that the cluster was replaced; following the new cluster", "path", w.path, "version", proven.Version, "before", w.last.Version)
+	}
+	w.isProven, proven.Stale = true, false
+	return proven, nil
 }
 
 // Next returns the state after a change, or after a time-out of at most `atMost`. The first call returns at once.
@@ -188,7 +207,7 @@ func (w *Watch) request(claim Claim) request {
 }
 
 func (w *Watch) ask(ctx context.Context, node *url.URL, r request) (snapshot, error) {
-	answer, err := w.client.send(ctx, node, r)
+	answer, err := w.overloads.send(ctx, w.client, node, r)
 	if err != nil {
 		return snapshot{}, err
 	}
