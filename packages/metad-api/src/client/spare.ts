@@ -1,12 +1,16 @@
+import { READ_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose, retryAfterMs } from './connection.ts';
 import type { Outgoing, Signals } from './exchange.ts';
 import { pause, type RingNode } from './node-ring.ts';
+import { HEALTH } from './probes.ts';
 
 /**
  * How long the node in use may lag behind the second node. The leader has each change first, so without this time all watches
  * on healthy followers would move to the leader.
  */
 const GRACE_MS = 50;
+/** While a plain read is pending, its node is probed at this interval, and has this long to respond. */
+const PROBE_MS = 700;
 /**
  * A node that has failed a spare request gets no other one for this time. A long poll that ends sooner without a change is
  * treated as such a failure.
@@ -75,6 +79,7 @@ export class Spare {
     const sleep = (ms: number) => pause(Math.max(ms, 0), this.#connection.signals(signals));
     const coolDownEndMs = (node: RingNode) => this.#coolsDownUntilMs.get(node) ?? 0;
     await sleep(race.delayMs);
+    if (race.probe === null) await this.#whileQueued(first, this.#connection.signals(signals));
     for (;;) {
       // Nodes that have failed come last, also after their cool-down: finding a dead node again can take seconds.
       const [node] = this.#connection
@@ -85,6 +90,18 @@ export class Spare {
       if (change === null) continue;
       await sleep(GRACE_MS);
       return change;
+    }
+  }
+
+  /**
+   * Delays the spare of a plain read while its node passes its probes. The read is then probably queued, and a spare would
+   * double the load when the nodes are busiest.
+   */
+  async #whileQueued(node: RingNode, signals: Signals): Promise<void> {
+    for (const endMs = performance.now() + READ_PATIENCE_MS; performance.now() < endMs; ) {
+      const health = await this.#connection.probes.healthOf(node, { limitMs: PROBE_MS, signals });
+      if (health !== HEALTH.current) return;
+      await pause(PROBE_MS, signals);
     }
   }
 

@@ -260,6 +260,24 @@ describe('watch', () => {
     await watching.end();
   });
 
+  test('tries each overloaded node once, and then waits for the shortest Retry-After', async () => {
+    const overloaded = (seconds: string) =>
+      StubNode.start((_, response) =>
+        refuse(response, 503, {
+          'x-metad-error': 'overloaded',
+          'x-metad-version': '1',
+          'retry-after': seconds,
+        }),
+      );
+    const nodes = await Promise.all([overloaded('30'), overloaded('20')]);
+    const pausesMs: number[] = [];
+    const onFailure = ({ retryMs }: WatchFailure) => pausesMs.push(retryMs);
+    new Watching(clientOf(nodes.map(({ url }) => url)), '/a', { onFailure, ...NO_SPARE });
+    await waitFor(() => expect(pausesMs).toHaveLength(2));
+    expect(pausesMs[1]).toBeCloseTo(20_000, -4);
+    expect(nodes.map(({ received }) => received.length)).toEqual([1, 1]);
+  });
+
   test('ends when the client is closed', async () => {
     const { state, node } = await holding();
     const client = clientOf([node.url]);
@@ -332,9 +350,22 @@ describe('the spare of a watch', () => {
     expect(failures).toEqual(silence(first));
   });
 
+  test('is not sent for a read that a responsive node has queued', async () => {
+    const [first, second] = await three();
+    const queued: http.ServerResponse[] = [];
+    first.node.handle((_, response) => queued.push(response));
+    const { watching, failures } = watchAt([first, second], { since: undefined });
+    await waitFor(() => expect(first.node.probes).toBeGreaterThan(1));
+    expect(second.node.received).toEqual([]);
+    for (const response of queued) show(response, 1, 'queued');
+    await watching.until('queued');
+    expect(failures).toEqual([]);
+  });
+
   test('answers the read after a lost connection, even without a change', async () => {
     const [first, second, third] = await three();
     second.node.handle(() => undefined);
+    second.node.health = 'hung';
     const { watching, failures } = watchAt([first, second, third], { since: undefined });
     await untilHeld(first);
     await first.node.stop();
