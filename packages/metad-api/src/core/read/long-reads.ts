@@ -63,6 +63,10 @@ export class LongReads {
     });
   }
 
+  get hasBacklog(): boolean {
+    return this.budget.used > 0;
+  }
+
   /** Whether a request that needs this response or part must call `join`, without trying to read it at once. */
   isLong(key: string): boolean {
     return this.#admitted > 0 && (this.#byKey.has(key) || this.#refusedKeys.get(key) === true);

@@ -44,7 +44,7 @@ type Ask = (view: StateView, version: Version) => ScheduledRead;
 
 const UNLIMITED: Patience = { deadline: Number.POSITIVE_INFINITY, isWait: false };
 
-/** Once reads have taken this long in one turn of the event loop, a further read gets only one step in that turn. */
+/** The node is busy for the rest of a turn of the event loop in which reads have taken this long. */
 const MAX_TURN_MS = 20;
 /** Shorter reads are not worth a timer. */
 const MIN_COUNTED_MS = 1;
@@ -100,7 +100,15 @@ export class ReadScheduler {
    * response, and if the node is busy.
    */
   tryAtOnce(ask: Ask): boolean {
-    return this.#spentMs < MAX_TURN_MS && !(this.#attempt(ask) instanceof Attempt);
+    return !this.#isBusy && !(this.#attempt(ask) instanceof Attempt);
+  }
+
+  /**
+   * A busy node gives a read only one step at once. Node.js accepts one connection in each turn of the event loop, so
+   * the attempts of a burst of clients delay every connection behind them.
+   */
+  get #isBusy(): boolean {
+    return this.#spentMs >= MAX_TURN_MS || this.#longReads.hasBacklog;
   }
 
   #attempt(ask: Ask): Answer | Attempt {
@@ -123,7 +131,7 @@ export class ReadScheduler {
     const attempt = new Attempt(this.#longReads, question.key);
     const result = this.#longReads.isLong(question.key)
       ? null
-      : finishWithin(question.read(attempt), this.#spentMs < MAX_TURN_MS ? MAX_STEPS_AT_ONCE : 1);
+      : finishWithin(question.read(attempt), this.#isBusy ? 1 : MAX_STEPS_AT_ONCE);
     if (result === null) return question.unchanged?.() ?? attempt;
     if (result.type === 'made' || result.type === 'problem')
       return kept(finishedAnswerOf(result, question), question);
