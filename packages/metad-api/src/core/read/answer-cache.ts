@@ -1,15 +1,16 @@
 import { randomInt } from 'node:crypto';
-import type { Version } from '@metad/kv-store';
+import { isAtOrBelow, type Version } from '@metad/kv-store';
 import { STATUS_OF } from '../http/problem.ts';
 import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { METADATA_LIMITS } from '../view/leaf-reader.ts';
+import { nameBelow } from '../view/readable-leaves.ts';
 import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
-import { type CachedPart, type Entry, Fragment, type NewPart } from './fragment.ts';
+import { type CachedPart, type Entry, Fragment, type NewPart, type Part } from './fragment.ts';
 
 /**
  * The cached response to one query of one client, as a list of shared fragments. The slots of this entry track changes
@@ -86,6 +87,11 @@ export function fragmentHash(key: string): number {
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */
 const OVERHEAD_BYTES = 200;
 
+type KnownChanges = Pick<ChangeFeed, 'publishedVersion' | 'covers' | 'someChangeAfter'>;
+
+/** With more changed children, one read of the whole branch is cheaper than a query for each. */
+const MAX_CHANGED_CHILDREN = 64;
+
 /**
  * The cache of rendered responses of the metadata API. It has two kinds of entries: a `Fragment` is rendered text that
  * many clients share, and a `CachedAnswer` lists the fragments of one client's response. A hit needs neither SQLite nor
@@ -100,11 +106,11 @@ const OVERHEAD_BYTES = 200;
  */
 export class AnswerCache {
   readonly maxBytes: number;
-  readonly #feed: Pick<ChangeFeed, 'publishedVersion'>;
+  readonly #feed: KnownChanges;
   readonly #stamps: ChangeStamps;
   readonly #entries: SecondChanceCache<string | number, Fragment | CachedAnswer>;
 
-  constructor(feed: Pick<ChangeFeed, 'publishedVersion'>, stamps: ChangeStamps, maxBytes: number) {
+  constructor(feed: KnownChanges, stamps: ChangeStamps, maxBytes: number) {
     this.maxBytes = maxBytes;
     this.#feed = feed;
     this.#stamps = stamps;
@@ -172,9 +178,33 @@ export class AnswerCache {
   /** Returns the fragment if it is valid at `version`. Its content can change in the next turn of the event loop. */
   fragment(key: string, version: Version): Fragment | undefined {
     const fragment = this.#entries.get(this.#storageKeyOf(key));
-    return fragment instanceof Fragment && this.#markAndCheckFragment(fragment, version)
-      ? fragment
-      : undefined;
+    if (!(fragment instanceof Fragment) || !this.#markAndCheckFragment(fragment, version)) return undefined;
+    fragment.isNeeded = true;
+    return fragment;
+  }
+
+  /**
+   * Returns an outdated fragment of the branch at `path`, with the names of the children that have changed up to
+   * `version`. Null if there is no such fragment, or if the changes are unknown or too many.
+   */
+  outdated(
+    key: string,
+    path: string,
+    version: Version,
+  ): { readonly part: Part; readonly changed: ReadonlySet<string> } | null {
+    const fragment = this.#entries.get(this.#storageKeyOf(key));
+    const feed = this.#feed;
+    if (!(fragment instanceof Fragment) || fragment.readAt > version) return null;
+    if (version > feed.publishedVersion || !feed.covers(fragment.readAt)) return null;
+    const changed = new Set<string>();
+    const addLeaf = (leaf: string): boolean =>
+      isAtOrBelow(leaf, path) &&
+      (leaf === path || changed.add(nameBelow(leaf, path)).size > MAX_CHANGED_CHILDREN);
+    const isUnusable = feed.someChangeAfter(
+      fragment.readAt,
+      (change) => change.type === 'data' && change.paths.some(addLeaf),
+    );
+    return isUnusable ? null : { part: fragment.part, changed };
   }
 
   /** Returns the size that a fragment had when it was last read, even if it is outdated; 0 if it is unknown. */
@@ -245,9 +275,10 @@ export class AnswerCache {
     const fragments = cached.fragments instanceof Fragment ? [cached.fragments] : cached.fragments;
     // The last response to a removed host is a 404, which would stay valid forever.
     if (fragments[0]?.status === STATUS_OF.notFound && takeIsIdle(cached)) return false;
-    if (fragments.some(({ isEmpty }) => isEmpty)) return false;
+    if (fragments.some(({ key }) => key === '')) return false;
     // An outdated fragment stays for one more round of the sweep, in which any reader can refresh it for all clients.
-    for (const fragment of fragments) if (!this.#isOutdated(fragment)) fragment.markNeeded();
+    for (const fragment of fragments)
+      if (!fragment.isEmpty && !this.#isOutdated(fragment)) fragment.markNeeded();
     return true;
   }
 

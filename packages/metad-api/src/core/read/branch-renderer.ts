@@ -1,17 +1,17 @@
-import { joinPath, ROOT, type StateView, type Version } from '@metad/kv-store';
+import { joinPath, type Leaf, ROOT, type StateView, type Version } from '@metad/kv-store';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
 import { BodyBuilder, buildBody } from '../render/body-builder.ts';
 import { type Position, sortKeyOf } from '../render/fields.ts';
 import { Listing } from '../render/listing.ts';
 import type { Tree } from '../render/read-result.ts';
 import { compareUtf8, sorted } from '../sort.ts';
-import { finishWithin, StepMeter, type Steps } from '../steps.ts';
+import { finishWithin, MAX_STEP_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import { type Access, matchBelow } from '../view/access.ts';
 import { type Branch, type BranchPlan, isDivisible, planBranch } from '../view/branch-plan.ts';
 import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import type { MappedKey } from '../view/mapping.ts';
 import { readGroup } from '../view/metadata-read.ts';
-import { readableLeaves } from '../view/readable-leaves.ts';
+import { concatenated, readableLeaves } from '../view/readable-leaves.ts';
 import { describeRules } from '../view/rule-keys.ts';
 import type { AnswerCache } from './answer-cache.ts';
 import { fieldKey } from './answer-keys.ts';
@@ -36,7 +36,7 @@ type Replacement = readonly [sortKey: string, part: CachedPart | null];
 /**
  * Renders branches for one client, from parts that it shares with other clients.
  *
- * A field that is small, or in which the client sees everything, is one part. Any other field is assembled: the children
+ * A small field is one part. A large field is assembled: the children
  * that the client sees like everyone else are runs of a shared `Listing`, and each other child is again a field.
  *
  * Sharing is safe because of one rule: **a part's key describes everything from which the part was read**, that is, its
@@ -70,9 +70,11 @@ export class BranchRenderer {
     const read = (reader: LeafReader): Steps<Tree> =>
       readGroup(reader, access, { keys, as: position.prefix });
     const branch = branchOf(name, keys);
-    if (isDivisible(branch, access)) {
+    const lastSize = cache.lastSizeOf(key);
+    // A large field that has changed will probably change again. As a listing, it can then be updated.
+    if (lastSize > MAX_STEP_LEAVES || isDivisible(branch, access)) {
       const reader = new LeafReader(view, SMALL_BRANCH);
-      const small = cache.lastSizeOf(key) > SMALL_BRANCH.maxLeaves ? null : finishWithin(read(reader), 1);
+      const small = lastSize > SMALL_BRANCH.maxLeaves ? null : finishWithin(read(reader), 1);
       if (this.#meter.shouldYieldAfter(reader.cost)) yield;
       if (small !== null && !reader.isOverLimit)
         return this.#count(this.#store(key, yield* render(small, { name, position, reader }), keys));
@@ -139,6 +141,7 @@ export class BranchRenderer {
     return part && this.#count(part);
   }
 
+  /** Reads only the children that have changed, if it can. */
   *#readListing(
     key: string,
     { path, except }: { readonly path: string; readonly except: ReadonlySet<string> },
@@ -146,14 +149,23 @@ export class BranchRenderer {
   ): Steps<CachedPart | null> {
     const { view, version, cache } = this.#context;
     const reader = new LeafReader(view, METADATA_LIMITS);
-    const leaves = yield* readableLeaves(reader, this.#access, {
-      path,
-      as: position.prefix,
-      except: { parent: path, names: except },
-    });
+    const { part: old, changed = NO_NAMES } = cache.outdated(key, path, version) ?? {};
+    const names = [...changed].filter((name) => !old?.listing?.holes.includes(name));
+    // This client's rules for one of its exceptions are not those of the listing.
+    const base =
+      old?.listing?.isWorthUpdating && !names.some((name) => except.has(name)) ? old.listing : null;
+    const as = position.prefix;
+    const sources =
+      base === null
+        ? [{ path, as, except: { parent: path, names: except } }]
+        : names.map((name) => ({ path: joinPath(path, `/${name}`), as: `${as}/${name}` }));
+    const parts: (readonly Leaf[])[] = [];
+    for (const source of sources) parts.push(yield* readableLeaves(reader, this.#access, source));
     if (reader.isOverLimit) return null;
-    const listing = yield* Listing.render(leaves, position, [...except]);
-    return cache.setFragment(key, { ...NOTE, size: reader.size, listing }, version, [path]);
+    const fresh = yield* Listing.render(concatenated(parts), position, base === null ? [...except] : []);
+    const listing = base?.with(names, fresh, position.form) ?? fresh;
+    const size = reader.size + (base === null ? 0 : (old?.size ?? 0));
+    return cache.setFragment(key, { ...NOTE, size, listing }, version, [path]);
   }
 
   /** Caches a text that was computed from the data at and below `path`. */
@@ -178,6 +190,8 @@ export class BranchRenderer {
     return this.#size > METADATA_LIMITS.maxLeaves ? null : part;
   }
 }
+
+const NO_NAMES: ReadonlySet<string> = new Set();
 
 /** The fields of a part that is not sent as it is. */
 const NOTE: Part = { status: 200, contentType: '', body: '', length: 0, size: 0, isValue: false };

@@ -71,7 +71,7 @@ export class Fragment implements Entry, Part {
   /** It never changes, because cached responses list their fields in an order that depends on it. */
   readonly isValue: boolean;
   /**
-   * Whether the fragment was refreshed, or found valid in a cached response, since `AnswerCache.sweep` last checked it.
+   * Whether the fragment was refreshed or found valid since `AnswerCache.sweep` last checked it.
    */
   isNeeded = true;
   #sharing: Sharing | null = null;

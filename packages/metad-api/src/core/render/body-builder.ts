@@ -2,7 +2,7 @@ import { type Body, MIN_SHARED_BYTES } from '../http/answer.ts';
 import type { Steps } from '../steps.ts';
 
 /** Text is converted to a buffer when it has reached this size, so that no conversion takes long. */
-const BUFFER_BYTES = 256 * 1024;
+export const BUFFER_BYTES = 256 * 1024;
 
 /** Builds a body from texts, and from buffers that it shares with other bodies. */
 export class BodyBuilder {

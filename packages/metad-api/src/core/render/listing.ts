@@ -1,13 +1,18 @@
 import type { Leaf } from '@metad/kv-store';
+import type { Form } from '../http/negotiate.ts';
 import { compareUtf8 } from '../sort.ts';
 import { StepMeter, type Steps } from '../steps.ts';
-import { BodyBuilder } from './body-builder.ts';
+import { BodyBuilder, BUFFER_BYTES } from './body-builder.ts';
 import { frameOf, type Position, sortKeyOf } from './fields.ts';
 import { writerOf } from './render.ts';
 import { inNameOrder, ObjectPath } from './tree-writer.ts';
 
 /** The estimated memory of one name in a listing, besides its characters. */
 const BYTES_PER_NAME = 64;
+
+/** An update copies the listing in one step, which takes a few milliseconds at these limits. */
+const MAX_UPDATED_FIELDS = 32 * 1024;
+const MAX_UPDATED_BYTES = 16 * 1024 * 1024;
 
 /**
  * The children of a branch, rendered as fields, with an index. A response can contain any run of these fields without
@@ -18,6 +23,8 @@ export class Listing {
   readonly holes: readonly string[];
   /** The estimated memory of the index and the text. */
   bytes = 0;
+  /** The number of bytes that `with` has added since the whole listing was rendered. */
+  #addedBytes = 0;
   readonly #sortKeys: string[] = [];
   /** The offset of each field, and the offset at which one more field would start. */
   readonly #starts: number[] = [];
@@ -66,6 +73,49 @@ export class Listing {
     return listing;
   }
 
+  /**
+   * Whether `with` may be called. It never lowers the estimates of size, so the listing must be rendered again before
+   * they have doubled.
+   */
+  get isWorthUpdating(): boolean {
+    return (
+      this.#addedBytes < this.bytes / 2 && this.count <= MAX_UPDATED_FIELDS && this.bytes <= MAX_UPDATED_BYTES
+    );
+  }
+
+  /** Returns a copy in which the fields of `fresh` replace the children with these names. */
+  with(names: Iterable<string>, fresh: Listing, form: Form): Listing {
+    const result = new Listing(this.holes, this.#gap);
+    result.bytes = this.bytes + fresh.bytes;
+    result.#addedBytes = this.#addedBytes + fresh.bytes;
+    const body = new BodyBuilder();
+    const append = (source: Listing, from: number, to: number): void => {
+      if (from >= to) return;
+      if (body.length > 0) body.add(frameOf(form).between);
+      const shift = body.length - (source.#starts[from] ?? 0);
+      for (let i = from; i < to; i += 1) {
+        result.#sortKeys.push(source.#sortKeys[i] ?? '');
+        result.#starts.push((source.#starts[i] ?? 0) + shift);
+      }
+      body.add(source.run({ from, to }));
+    };
+    let next = 0;
+    const sortKeys = [...names].flatMap((name) => [
+      sortKeyOf(form, name, true),
+      sortKeyOf(form, name, false),
+    ]);
+    for (const sortKey of [...new Set(sortKeys)].sort(compareUtf8)) {
+      const [old, added] = [this.find(sortKey), fresh.find(sortKey)];
+      append(this, next, old.index);
+      next = old.index + Number(old.isFound);
+      append(fresh, added.index, added.index + Number(added.isFound));
+    }
+    append(this, next, this.count);
+    result.#starts.push(body.length + this.#gap);
+    result.#buffers = copyOf(body);
+    return result;
+  }
+
   /** The number of fields. */
   get count(): number {
     return this.#sortKeys.length;
@@ -95,4 +145,15 @@ export class Listing {
     }
     return pieces;
   }
+}
+
+/** Without a copy, each update would add pieces, and would keep the replaced values in memory. */
+function copyOf(body: BodyBuilder): Buffer[] {
+  const whole = Buffer.allocUnsafeSlow(body.length);
+  let offset = 0;
+  for (const piece of body.buffers()) offset += piece.copy(whole, offset);
+  const buffers: Buffer[] = [];
+  for (let start = 0; start < whole.length; start += BUFFER_BYTES)
+    buffers.push(whole.subarray(start, start + BUFFER_BYTES));
+  return buffers;
 }

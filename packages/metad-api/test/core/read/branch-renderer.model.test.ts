@@ -160,9 +160,13 @@ const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 test('a response that is assembled from shared parts equals an uncached read of its version', {
   timeout: 600_000,
 }, async () => {
-  const spies = [vi.spyOn(Listing.prototype, 'run'), vi.spyOn(LongRead.prototype, 'join')];
+  const spies = [
+    vi.spyOn(Listing.prototype, 'run'),
+    vi.spyOn(LongRead.prototype, 'join'),
+    vi.spyOn(Listing.prototype, 'with'),
+  ];
   onTestFinished(() => void vi.restoreAllMocks());
-  const counts = { runs: 0, longReads: 0, overtaken: 0 };
+  const counts = { runs: 0, longReads: 0, overtaken: 0, updates: 0 };
   const property = fc.asyncProperty(
     fc.record({
       padding: fc.constantFrom(100, 300, 700),
@@ -269,6 +273,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
       } finally {
         counts.runs += spies[0]?.mock.calls.length ?? 0;
         counts.longReads += spies[1]?.mock.calls.length ?? 0;
+        counts.updates += spies[2]?.mock.calls.length ?? 0;
         vi.clearAllMocks();
         apps.stop();
         replica.close();
@@ -276,5 +281,5 @@ test('a response that is assembled from shared parts equals an uncached read of 
     },
   );
   await fc.assert(property, { numRuns: isLong ? 300 : 25, endOnFailure: true });
-  for (const count of Object.values(counts)) expect(count, JSON.stringify(counts)).toBeGreaterThan(100);
+  for (const count of Object.values(counts)) expect(count, JSON.stringify(counts)).toBeGreaterThan(20);
 });

@@ -107,6 +107,21 @@ test.for(Object.entries(CASES))('one change is read once for all members: %s', a
   expect(takeReads()).toBeLessThan(2.5 * copies * SHARED);
 });
 
+test.for([{}, { rules: privateKeys }])(
+  'once a branch has changed, a change reads only its child',
+  async (one) => {
+    const { node, change, takeReads } = await cluster(one);
+    const readAll = () => Promise.all(NUMBERS.map((n) => node.json('/self', clientOf(n))));
+    for (const value of ['first', 'second', 'third']) {
+      await change(value);
+      node.apps.sweepCaches();
+      takeReads();
+      for (const body of await readAll()) expect(body).toHaveProperty('hosts.i-3.v0', value);
+    }
+    expect(takeReads()).toBeLessThan(4 * VALUES);
+  },
+);
+
 test('a new member in a layer is read once for all members', async () => {
   const { node, takeReads } = await cluster({ mapping: ownLayer });
   await Promise.all(NUMBERS.map((n) => node.json('/self', clientOf(n))));
