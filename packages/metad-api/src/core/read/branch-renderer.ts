@@ -21,6 +21,9 @@ import type { SharedParts } from './long-read.ts';
 /** A branch within these limits is read as a whole, which costs about as much as assembling it from shared parts. */
 export const SMALL_BRANCH: ReadLimits = { maxLeaves: 128, maxBytes: 16 * 1024 };
 
+/** A listing with its index takes more memory than the plain text, and is useless if it does not stay in the cache. */
+const CACHE_BYTES_PER_LEAF = 1024;
+
 /** The cost of looking up one part in the cache, expressed as a number of leaves. */
 const LOOKUP_COST = 4;
 
@@ -36,8 +39,8 @@ type Replacement = readonly [sortKey: string, part: CachedPart | null];
 /**
  * Renders branches for one client, from parts that it shares with other clients.
  *
- * A small field is one part. A large field is assembled: the children
- * that the client sees like everyone else are runs of a shared `Listing`, and each other child is again a field.
+ * A small field is one part. A large field is assembled: the children that the client sees like everyone else are runs
+ * of a shared `Listing`, and each other child is again a field.
  *
  * Sharing is safe because of one rule: **a part's key describes everything from which the part was read**, that is, its
  * data paths and the client's rules below them. A listing is read without the children that the reader's rules mention,
@@ -72,7 +75,8 @@ export class BranchRenderer {
     const branch = branchOf(name, keys);
     const lastSize = cache.lastSizeOf(key);
     // A large field that has changed will probably change again. As a listing, it can then be updated.
-    if (lastSize > MAX_STEP_LEAVES || isDivisible(branch, access)) {
+    const isWorthListing = lastSize > MAX_STEP_LEAVES && lastSize * CACHE_BYTES_PER_LEAF < cache.maxBytes;
+    if (isWorthListing || isDivisible(branch, access)) {
       const reader = new LeafReader(view, SMALL_BRANCH);
       const small = lastSize > SMALL_BRANCH.maxLeaves ? null : finishWithin(read(reader), 1);
       if (this.#meter.shouldYieldAfter(reader.cost)) yield;
@@ -151,9 +155,11 @@ export class BranchRenderer {
     const reader = new LeafReader(view, METADATA_LIMITS);
     const { part: old, changed = NO_NAMES } = cache.outdated(key, path, version) ?? {};
     const names = [...changed].filter((name) => !old?.listing?.holes.includes(name));
-    // This client's rules for one of its exceptions are not those of the listing.
-    const base =
-      old?.listing?.isWorthUpdating && !names.some((name) => except.has(name)) ? old.listing : null;
+    // This client's rules for its exceptions are not those of the listing. And updates overestimate the size, which
+    // must not reach the limit.
+    const mayUpdate =
+      !names.some((name) => except.has(name)) && (old?.size ?? 0) < METADATA_LIMITS.maxLeaves / 2;
+    const base = mayUpdate && old?.listing?.isWorthUpdating ? old.listing : null;
     const as = position.prefix;
     const sources =
       base === null
