@@ -184,13 +184,13 @@ export class EventStream implements Timed {
    * Reads the state, sends it as an event, and returns its version. Sends nothing if the content is the same as in the
    * last event, because a wait may end without a visible change.
    */
-  async #sendState(sink: EventSink): Promise<Version> {
+  async #sendState(sink: EventSink): Promise<Version | null> {
     const answer = await this.#request.read();
-    assert(answer.version !== null, 'a state has a version');
     if (answer.status !== 200 && answer.status !== 404) {
       this.stop();
-      return answer.version;
+      return null;
     }
+    assert(answer.version !== null, 'a state has a version');
     const { copy } = this.#request;
     const event = copy === null ? await stateEventOf(answer) : null;
     if (this.#end === null) this.#request.checkPermit();

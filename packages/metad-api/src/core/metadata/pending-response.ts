@@ -280,7 +280,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     const made = end === null ? ready : this.#refusal(end);
     const { transfers, adaptForProxy } = this.#parts;
     const problem = transfers.admit(made, this.request);
-    const admitted = problem === null ? made : errorAnswer(problem, made.version);
+    const admitted = problem === null ? made : errorAnswer(problem, null);
     const versioned = admitted.status < STATUS_OF.badRequest ? admitted : this.#keepingVersion(admitted);
     const answer = adaptForProxy && this.caller ? adaptForProxy(versioned, this.caller) : versioned;
     this.#exchange.isShed = answer.status > 500 && answer.headers[ERROR_HEADER] === 'overloaded';

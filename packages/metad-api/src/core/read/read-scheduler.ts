@@ -88,10 +88,10 @@ export class ReadScheduler {
       .join(first.keys, { ...(patience ?? UNLIMITED), requester, jobAt })
       .then((outcome) => {
         if (outcome.type === 'ok') return outcome.value;
-        const { version } = this.#feed;
+        // With the current version, a guest that has no data yet would begin to wait for changes after it.
         return patience
-          ? errorAnswer(outcome.problem, version)
-          : problemAnswer(outcome.problem, form, version);
+          ? errorAnswer(outcome.problem, null)
+          : problemAnswer(outcome.problem, form, this.#feed.version);
       });
   }
 

@@ -118,6 +118,7 @@ test('a refusal is plain text with Retry-After, and a repeated refusal reads not
   const [refused, n] = flood;
   expect([refused.status, refused.headers.get('x-metad-error')]).toEqual([503, 'overloaded']);
   expect(Number(refused.headers.get('retry-after'))).toBeGreaterThanOrEqual(1);
+  expect(refused.headers.get('x-metad-version'), 'a client without data must not wait from it').toBeNull();
   expect(await refused.text()).toMatch(/^this node is busy/);
   expect(onRequest).toHaveBeenCalledWith(
     expect.objectContaining({ app: 'metadata', status: 503, isShed: true }),

@@ -321,8 +321,18 @@ test('all waits for a large tree share one rendering', async () => {
 });
 
 describe('a stream of a large tree', () => {
-  test('sends no heartbeat within an event', async () => {
+  /** The head of the event and the first buffer are written together. */
+  const FIRST_BATCH = 2;
+
+  /** Each event takes several turns to write. */
+  function nodeWithLargeEvents(): TestNode {
     const node = largeNode();
+    writeMany(node, '/big/long', 'x'.repeat(10_000), 100);
+    return node;
+  }
+
+  test('sends no heartbeat within an event', async () => {
+    const node = nodeWithLargeEvents();
     const expected = await node.json('/big');
     const stream = await TestStream.open(node, '/big');
     await waitFor(async () => expect(await stream.data()).toEqual([expected]));
@@ -331,23 +341,23 @@ describe('a stream of a large tree', () => {
     while (stream.chunks.length === before) await new Promise((resolve) => setImmediate(resolve));
     // A heartbeat is due while the event is being sent.
     node.clock.advance(15_000);
-    expect(stream.chunks.length).toBe(before + 1);
+    expect(stream.chunks.length).toBe(before + FIRST_BATCH);
     await waitFor(async () => expect(await stream.data()).toHaveLength(2));
     expect((await stream.data())[1]).toMatchObject({ new: 'x' });
     expect(stream.isCut).toBe(false);
   });
 
   test('sends an event as fast as the client reads, and completes it before it ends', async () => {
-    const node = largeNode();
+    const node = nodeWithLargeEvents();
     const expected = await node.json('/big');
     const stream = await TestStream.open(node, '/big');
     await waitFor(async () => expect(await stream.data()).toHaveLength(1));
     stream.pauseReading();
     const written = stream.chunks.length;
     await node.write('PUT', '/v1/data/big/new', 'x');
-    await waitFor(() => expect(stream.chunks.length).toBe(written + 1));
+    await waitFor(() => expect(stream.chunks.length).toBe(written + FIRST_BATCH));
     for (let turn = 0; turn < 10; turn += 1) await settle();
-    expect(stream.chunks.length).toBe(written + 1);
+    expect(stream.chunks.length).toBe(written + FIRST_BATCH);
     node.apps.stop();
     await stream.untilEnded();
     expect(await stream.data()).toEqual([expected, { ...(expected as object), new: 'x' }, null]);
