@@ -1,9 +1,9 @@
 import { send } from '../../../examples/learner-capacity/fleet.ts';
 import { whyNoReleases } from '../../harness/earlier-releases.ts';
-import { median } from '../cells.mjs';
+import { median, until } from '../cells.mjs';
 import { ask, type SuiteOptions, type Work, warmUp, whileGrowing } from '../fleet/comparison.ts';
 import { FleetNode, residentMib, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';
-import { whileWaiting } from '../fleet/storm.ts';
+import { wakeMs, whileWaiting } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
 import { digits, printRatios, printTable } from '../report.mjs';
 import { timeOf } from './operator.ts';
@@ -14,7 +14,7 @@ const WAITING_HOSTS = 10_000;
 const TURNS_PER_PASS = 5;
 const WRITERS = 16;
 
-/** Measures cached reads, writes, backups, and the memory with long polls, beside the last release. */
+/** Measures first and cached reads, wakes, writes, backups, and the memory with long polls, beside the last release. */
 export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   const obstacle = whyNoReleases();
   if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
@@ -23,15 +23,21 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
   const work = { hosts: { from: 0, count: Math.ceil(HOSTS * scale) }, question: SELF_AS_JSON, seconds };
   const count = Math.ceil(WAITING_HOSTS * scale);
   for (const node of nodes) await node.register(work.hosts);
-  const peaks: { node: FleetNode; reading: number; waiting: number }[] = [];
+  const results: { node: FleetNode; firstReads: number; reading: number; waiting: number; wake: number }[] =
+    [];
   for (let pass = 0; pass < passes; pass += 1)
     for (const node of nodes) {
       await node.restart();
-      await ask(node, { ...work, seconds: null });
+      const firstReads = (await ask(node, { ...work, seconds: null })).perCpuSecond;
       await ask(node, work);
       const reading = residentMib(node).peak;
       const waits = { port: node.port, count, held: () => node.metric('metad_waiters') };
-      peaks.push({ node, reading, waiting: await whileWaiting(waits, async () => residentMib(node).peak) });
+      const waiting = await whileWaiting(waits, async () => residentMib(node).peak);
+      await until(async () => (await waits.held()) === 0, {
+        what: 'the end of the long polls',
+        everyMs: 100,
+      });
+      results.push({ node, firstReads, reading, waiting, wake: await wakeMs(node, count) });
     }
   await warmUp(nodes, work);
   const speeds: number[] = [];
@@ -49,19 +55,31 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
   }
   for (const { child } of nodes) await end(child, 'SIGTERM');
 
-  const peakOf = (node: FleetNode, phase: 'reading' | 'waiting'): number =>
-    median(peaks.filter((one) => one.node === node).map((one) => one[phase]));
+  const medianOf = (node: FleetNode, phase: 'firstReads' | 'reading' | 'waiting' | 'wake'): number =>
+    median(results.filter((one) => one.node === node).map((one) => one[phase]));
   printTable(
     ['peak RSS, MiB', 'all hosts read', `and ${count} long polls`],
-    nodes.map((node) => [node.name, digits(peakOf(node, 'reading'), 0), digits(peakOf(node, 'waiting'), 0)]),
+    nodes.map((node) => [
+      node.name,
+      digits(medianOf(node, 'reading'), 0),
+      digits(medianOf(node, 'waiting'), 0),
+    ]),
   );
   printRatios([
     { name: `CPU of a cached read / that of ${COMPARED_RELEASE}`, ratio: median(speeds) },
+    {
+      name: `CPU of a first read / that of ${COMPARED_RELEASE}`,
+      ratio: medianOf(earlier, 'firstReads') / medianOf(own, 'firstReads'),
+    },
+    {
+      name: `time to wake all hosts / that of ${COMPARED_RELEASE}`,
+      ratio: medianOf(own, 'wake') / medianOf(earlier, 'wake'),
+    },
     { name: `writes per second / those of ${COMPARED_RELEASE}`, ratio: median(writes) },
     { name: `time of a backup / that of ${COMPARED_RELEASE}`, ratio: median(backups) },
     {
       name: `memory with long polls / that of ${COMPARED_RELEASE}`,
-      ratio: peakOf(own, 'waiting') / peakOf(earlier, 'waiting'),
+      ratio: medianOf(own, 'waiting') / medianOf(earlier, 'waiting'),
     },
   ]);
 }
