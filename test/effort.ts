@@ -34,12 +34,12 @@ export const SHORT_PASS = {
   alone: [
     'test/e2e/api/undo.test.ts',
     'test/e2e/failures/read-flood.test.ts',
-    'test/e2e/failures/write-flood.test.ts',
     'test/faults/lagging-learner.test.ts',
     'test/faults/narrow-links.test.ts',
   ],
-  /** Not run, because `earlier-releases` is of the same kind. */
+  /** Not run, because `read-flood` or `earlier-releases` is of the same kind. */
   represented: [
+    'test/e2e/failures/write-flood.test.ts',
     'test/e2e/upgrades/earlier-history.test.ts',
     'test/e2e/upgrades/earlier-hosts.test.ts',
     'test/e2e/upgrades/table-layout.test.ts',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
-import { isLong, SEED } from '../../effort.ts';
+import { SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send } from '../../harness/http.ts';
 import { metadctlProcess } from '../../harness/metadctl.ts';
@@ -27,8 +27,7 @@ const PROBE = { periodMs: 2000, timeoutMs: 2000, failureThreshold: 3 };
 const MEMORY_MIB = 768;
 
 beforeAll(async () => {
-  // Three nodes share the cores of one machine. The short pass allows for that, and the long tests use the defaults.
-  await cluster.form(3, ...(isLong ? [] : ['--election_timeout', '2s']));
+  await cluster.form(3);
   await complete(1, put(`/v1/data${LARGE_BRANCH}`, values(100_000)));
   await complete(1, put('/v1/rule', { [READER]: [{ path: '/', mode: 1 }] }));
 });
@@ -105,7 +104,7 @@ test(
   'a flood of large writes is refused in part, and all of them and an import succeed in the end',
   OPTIONS,
   async () => {
-    const count = isLong ? 24 : 8;
+    const count = 24;
     const file = join(cluster.scratch('import'), 'consul.json');
     writeFileSync(file, JSON.stringify(times(5000, (i) => ({ key: `imported/${i}`, value: btoa('x') }))));
     const body = values(90_000);
@@ -140,7 +139,7 @@ test('reading all keys from the leader causes no election', OPTIONS, async () =>
 
 test('a mix of the largest requests on all ports does not disturb the cluster', OPTIONS, async () => {
   const random = new Random(SEED);
-  const kinds = random.shuffled(Object.entries(LARGEST_REQUESTS)).slice(0, isLong ? undefined : 3);
+  const kinds = random.shuffled(Object.entries(LARGEST_REQUESTS));
   const clientOf = async () => {
     for (let kind = kinds.pop(); kind !== undefined; kind = kinds.pop()) {
       const [id, n] = [1 + random.below(3), kinds.length];
