@@ -88,9 +88,8 @@ async function expectToWithstand(name: string, load: () => Promise<unknown>): Pr
     return small.stop();
   });
   const leader = await cluster.leader();
-  const stored = await Promise.all(
-    small.writes.map(async ({ key }) => [key, await cluster.read(leader, key)] as const),
-  );
+  const stored: [key: string, value: string][] = [];
+  for (const { key } of small.writes) stored.push([key, await cluster.read(leader, key)]);
   const memory = cluster.ids.map(peakMemoryMib);
   console.info(`${name}: at least ${await pods} ready pods, peak memory ${memory.join(', ')} MiB`);
   expect(await terms()).toEqual(termsBefore);

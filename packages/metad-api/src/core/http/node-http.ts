@@ -6,7 +6,7 @@ import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter
 import type { BudgetAccount } from './budget.ts';
 import { gatewayKeyOf } from './connection-key.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
-import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
+import { dropRest, headerOf, lingerOnClose, nodeBody, onSocketClose } from './node-request.ts';
 import { FREE_BYTES } from './transfers.ts';
 
 /** A client that stops reading a large response for this long is disconnected, because the response occupies memory. */
@@ -88,7 +88,9 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     if (answer.length > FREE_BYTES) this.#outgoing.setTimeout(MAX_PAUSE_MS);
     if (method === 'HEAD') this.#outgoing.end();
     else sendBody(this.#outgoing, body, answer.length);
-    if (method !== 'GET' && method !== 'HEAD' && !this.#incoming.complete) dropRest(this.#incoming);
+    if (method === 'GET' || method === 'HEAD' || this.#incoming.complete) return;
+    if (!this.#outgoing.shouldKeepAlive) lingerOnClose(this.#incoming);
+    dropRest(this.#incoming);
   }
 
   open(opening: readonly string[], requestId: string): EventSink {

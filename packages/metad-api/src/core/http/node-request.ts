@@ -114,6 +114,21 @@ export function dropRest(incoming: IncomingMessage): void {
   incoming.resume();
 }
 
+/**
+ * Closes a connection without keep-alive in stages (RFC 9112, section 9.6). Node.js calls `destroySoon` after the
+ * response, so a client that is still sending its body would get a reset instead of the response. `dropRest` must
+ * follow, and limits the delay.
+ */
+export function lingerOnClose(incoming: IncomingMessage): void {
+  const { socket } = incoming;
+  socket.destroySoon = () => {
+    Reflect.deleteProperty(socket, 'destroySoon');
+    if (incoming.complete) return socket.destroySoon();
+    socket.end();
+    incoming.once('end', () => socket.destroySoon());
+  };
+}
+
 const closeListeners = new WeakMap<Socket, CompactSet<() => void>>();
 
 /**

@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http';
 import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import { type ApiRequest, accountOfPeer } from '../http/api-request.ts';
 import { NodeExchange } from '../http/node-http.ts';
-import { dropRest } from '../http/node-request.ts';
+import { dropRest, lingerOnClose } from '../http/node-request.ts';
 import { splitTarget } from '../http/target.ts';
 import type { PortApp } from './context.ts';
 
@@ -31,6 +31,7 @@ export function nodeListener(app: PortApp): RequestListener {
     const host = http.header('host') ?? '';
     if (host !== acceptedHost && URL.parse(`http://${host}`)?.host === host) acceptedHost = host;
     if (host !== acceptedHost || !ACCEPTED_TARGET.test(http.target)) incoming.url = urlOf(http);
+    if (!outgoing.shouldKeepAlive) lingerOnClose(incoming);
     void listener(incoming, outgoing).then(() => incoming.complete || dropRest(incoming));
     http = undefined;
   };

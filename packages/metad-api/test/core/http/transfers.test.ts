@@ -1,4 +1,7 @@
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
 import { describe, expect, test, vi } from 'vitest';
 import { answerOf } from '../../../src/core/http/answer.ts';
 import type { ApiRequest } from '../../../src/core/http/api-request.ts';
@@ -29,7 +32,7 @@ describe('large bodies', () => {
       const response = await fetch(`http://127.0.0.1:${port}/v1/data/b`, { method: 'PUT', body });
       return response.status;
     };
-    return { node, answers, begin, put, used: () => node.apps.budgets().transfers.received.used };
+    return { node, port, answers, begin, put, used: () => node.apps.budgets().transfers.received.used };
   }
 
   test('of one client take no more than its share of the memory', async () => {
@@ -43,6 +46,17 @@ describe('large bodies', () => {
     await vi.waitFor(() => expect(used()).toBe(0), 10_000);
     expect(await put(MIB / 2)).toBe(200);
     await vi.waitFor(() => expect(used()).toBe(0), 10_000);
+  });
+
+  test('without keep-alive are received to their end after a refusal, so that the client can read it', async () => {
+    const { port } = await serve({ maxBodiesBytes: MIB });
+    const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
+    const response = text(socket.iterator({ destroyOnReturn: false }));
+    const head = `PUT /v1/data/a HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: ${8 * MIB}`;
+    socket.write(`${head}\r\n\r\n${'x'.repeat(2 * MIB)}`);
+    expect(await response).toContain('nothing was written');
+    for (let sent = 2; sent < 8; sent += 1) await promisify(socket.write.bind(socket))('x'.repeat(MIB));
+    expect(await once(socket.end(), 'close')).toEqual([false]);
   });
 });
 
