@@ -74,6 +74,16 @@ test('a long poll with an invalid prev_version gets a warning, which is also log
     .toEqual([`ignored prev_version=undefined%0A from ${client}`]);
 });
 
+test('a long poll with an invalid version header gets a warning', async () => {
+  const warningFor = async (value: string) => {
+    const headers = { 'X-Forwarded-For': client, 'X-Metad-Version': value };
+    const path = '/kept?wait=true&timeout=0.01';
+    return (await send({ port: cluster.node(1).ports.metadata, path, headers })).headers['x-metad-warning'];
+  };
+  expect(await warningFor('undefined')).toContain('the request header X-Metad-Version');
+  for (const value of ['', '0', '1']) expect(await warningFor(value)).toBeUndefined();
+});
+
 describe('the KV API', () => {
   const bad: readonly (readonly [what: string, body: string, status: number, reason: RegExp])[] = [
     ['cut JSON', '{"Put":{"key":"a"', 400, /JSON/i],

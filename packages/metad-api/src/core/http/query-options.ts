@@ -51,10 +51,15 @@ function previousVersionText(query: URLSearchParams): string | null {
   return query.get('prev_version') ?? query.get('pre_version');
 }
 
-/** Returns the value of `prev_version` if it is not a version, else null. A first long poll may send 0 or an empty value. */
+/** Returns the value of `prev_version` if it is not a version, else null. */
 export function findIgnoredVersion(query: URLSearchParams): string | null {
   const text = previousVersionText(query) ?? '';
-  return /^0*$/.test(text) || readVersion(text) !== null ? null : text;
+  return isMistakenVersion(text) ? text : null;
+}
+
+/** A first long poll may send 0 or an empty value, so neither is a mistake. */
+export function isMistakenVersion(text: string): boolean {
+  return !/^0*$/.test(text) && readVersion(text) === null;
 }
 
 /**

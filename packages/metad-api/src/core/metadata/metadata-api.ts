@@ -19,6 +19,7 @@ import {
   findIgnoredVersion,
   findIgnoredWait,
   isLinearizable,
+  isMistakenVersion,
   isPretty,
   isWait,
   readBase,
@@ -44,7 +45,7 @@ import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/wait
 import type { Waiters } from '../wait/waiters.ts';
 import { Admission, type AdmissionParts } from './admission.ts';
 import type { EventStreams } from './event-stream.ts';
-import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
+import { IGNORED_VERSION, IGNORED_VERSION_HEADER, WRONG_PORT } from './mistake-fields.ts';
 import { readWaitStart } from './named-versions.ts';
 import { OpenWait } from './open-wait.ts';
 import { PendingResponse, type ResponseParts } from './pending-response.ts';
@@ -305,6 +306,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
       this.#parts.onIgnoredVersion?.(client, ignored);
     }
     const since = readWaitStart(request, query, etagVersion === 'any' ? null : etagVersion);
+    if (since === null && isMistakenVersion(request.header('x-metad-version') ?? ''))
+      response.mistakeFields ??= IGNORED_VERSION_HEADER;
     const problem = await this.#parts.consistency.ensure(response, timeoutMs.value);
     if (problem !== null) return this.#problem(problem, form);
     // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not
