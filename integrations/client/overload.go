@@ -11,6 +11,12 @@ import (
 
 const maxRetryAfter = 30 * time.Second
 
+// retryAfter returns the pause that the node has requested, or 0 for none. A node never sends a date.
+func (r response) retryAfter() time.Duration {
+	seconds, _ := strconv.ParseUint(r.header.Get("Retry-After"), 10, 16)
+	return min(time.Duration(seconds)*time.Second, maxRetryAfter)
+}
+
 // overload is a node's refusal of a request for which it has no capacity. It says nothing about the age of the node's data.
 type overload struct {
 	error
@@ -33,9 +39,7 @@ func (o overloads) send(ctx context.Context, c *Client, node *url.URL, r request
 	if err != nil || answer.status != http.StatusTooManyRequests && answer.header.Get("X-Metad-Error") != "overloaded" {
 		return answer, err
 	}
-	// A node never sends a date. Without a valid number, only the backoff applies.
-	seconds, _ := strconv.ParseUint(answer.header.Get("Retry-After"), 10, 16)
-	o[node] = overload{answer.refusal(), time.Now().Add(min(time.Duration(seconds)*time.Second, maxRetryAfter))}
+	o[node] = overload{answer.refusal(), time.Now().Add(answer.retryAfter())}
 	return response{}, o[node]
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -51,16 +50,12 @@ func HasStatus(err error, status int) bool {
 }
 
 func refusalOf(r response) *Refusal {
-	refusal := &Refusal{Status: r.status}
+	refusal := &Refusal{Status: r.status, retryAfter: r.retryAfter()}
 	if json.Unmarshal(r.body, refusal) != nil || refusal.Message == "" {
 		refusal.Message = r.refusal().Error()
 	}
 	if cause, isTaken := strings.CutSuffix(refusal.Message, olderTakeOverAdvice); isTaken && refusal.Details.Cause == "" {
 		refusal.Details.Cause, refusal.Details.Remedy = cause, "takeOver"
-	}
-	// A node never sends a date. One byte is enough for its pauses.
-	if seconds, err := strconv.ParseUint(r.header.Get("Retry-After"), 10, 8); err == nil {
-		refusal.retryAfter = time.Duration(seconds) * time.Second
 	}
 	switch r.status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
