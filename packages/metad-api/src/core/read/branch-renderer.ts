@@ -85,7 +85,7 @@ export class BranchRenderer {
       const assembled = yield* this.assemble(branch, position.child(name));
       if (assembled !== 'whole') return assembled && this.#store(key, assembled, keys);
     }
-    const reader = new LeafReader(view, METADATA_LIMITS);
+    const reader = new LeafReader(view, this.#shared.limits);
     const part = yield* this.#shared.once(
       key,
       this.#readField(key, read(reader), { name, keys, position, reader }),
@@ -152,7 +152,7 @@ export class BranchRenderer {
     position: Position,
   ): Steps<CachedPart | null> {
     const { view, version, cache } = this.#context;
-    const reader = new LeafReader(view, METADATA_LIMITS);
+    const reader = new LeafReader(view, this.#shared.limits);
     const { part: old, changed = NO_NAMES } = cache.outdated(key, path, version) ?? {};
     const names = [...changed].filter((name) => !old?.listing?.holes.includes(name));
     // This client's rules for its exceptions are not those of the listing. And updates overestimate the size, which

@@ -5,11 +5,14 @@ import type { Requester } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
 import { MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
+import { METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 
 /** Lets reads with different responses share the work for the parts that they have in common. */
 export interface SharedParts {
+  /** The limits for reading a part or a whole response. */
+  readonly limits: ReadLimits;
   /** Runs `steps`, unless another read at this version does or did that. Equal keys must mean equal results. */
   once<T>(key: string, steps: Steps<T>): Steps<T>;
 }
@@ -103,6 +106,7 @@ export class LongRead implements SharedParts, Requester {
   /** The client that began the read, whose place in the queue it takes. */
   readonly claimant: BudgetAccount;
   readonly isWait: boolean;
+  readonly limits = METADATA_LIMITS;
   /** The keys under which `LongReads` has registered this read. */
   readonly keys: string[] = [];
   readonly #onLargePart: (key: string) => void;

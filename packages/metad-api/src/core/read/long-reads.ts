@@ -1,9 +1,9 @@
-import { BoundedCache } from '../bounded-cache.ts';
 import type { Answer } from '../http/answer.ts';
 import { Budget } from '../http/budget.ts';
 import { type Checked, refuse } from '../http/problem.ts';
 import { FairQueue } from './fair-queue.ts';
 import { LongRead, OVERLOADED, type ReadParts, type ReadRequest } from './long-read.ts';
+import { ReadLoad } from './read-load.ts';
 
 /** Maximum number of reads in progress. Each holds a read transaction. */
 const MAX_AT_ONCE = 8;
@@ -16,13 +16,8 @@ const LONG_STEPS = 64;
 /** No further read begins while the waiting long reads need more than this time. It would only be finished too late. */
 const MAX_WAITING_WORK_MS = 1000;
 
-/** The weight of the newest read in the average duration. */
-const SMOOTHING = 1 / 8;
-
-/** The total length of the keys that are remembered as large. */
-const MAX_REFUSED_CHARACTERS = 2 * 1024 * 1024;
-
-const MAX_RETRY_AFTER_SECONDS = 10;
+/** Steps pause for at most this time while new requests keep arriving. */
+const MAX_PAUSE_MS = 10;
 
 /**
  * The reads that take more than one turn of the event loop. Each turn runs one step of one of them, so other requests
@@ -42,8 +37,7 @@ export class LongReads {
   readonly #parts: ReadParts;
   /** The running and the queued reads, by the keys of their responses and of their large parts. */
   readonly #byKey = new Map<string, LongRead>();
-  /** The keys of the reads that were refused or abandoned. Refusing their retries must not cost another attempt. */
-  readonly #refusedKeys = new BoundedCache<true>({ maxWeight: MAX_REFUSED_CHARACTERS });
+  readonly #load = new ReadLoad();
   /** Oldest first. */
   readonly #running: LongRead[] = [];
   /** The number of reads that are running, or that a queue has just admitted. */
@@ -51,10 +45,10 @@ export class LongReads {
   #isTurnDue = false;
   #isOldestNext = false;
   #areWaitsNext = false;
-  /** The average time between the ends of two reads, while reads are running. */
-  #msPerRead = 0;
-  #lastEndAt = 0;
-  #refusals = 0;
+  /** Whether a request has joined in this turn of the event loop, and in the previous turn. */
+  #hasNewRequest = false;
+  #hadNewRequest = false;
+  #lastStepAt = 0;
 
   constructor(parts: ReadParts) {
     this.#parts = parts;
@@ -67,24 +61,32 @@ export class LongReads {
     return this.budget.used > 0;
   }
 
+  /**
+   * Whether requests for large responses arrive in each turn of the event loop, although the node is overloaded. Node.js
+   * accepts only one connection in each turn. So the turns must then be short, or a boot file would wait for seconds in
+   * the kernel's queue of connections.
+   */
+  get isInBurst(): boolean {
+    return this.#hadNewRequest && this.hasBacklog;
+  }
+
   /** Whether a request that needs this response or part must call `join`, without trying to read it at once. */
   isLong(key: string): boolean {
-    return this.#admitted > 0 && (this.#byKey.has(key) || this.#refusedKeys.get(key) === true);
+    return this.#admitted > 0 && (this.#byKey.has(key) || this.#load.isUnserved(key));
   }
 
   /** Joins the read that has one of these keys, or begins a new one. */
   async join(keys: readonly string[], request: ReadRequest): Promise<Checked<Answer>> {
     const { feed, clock } = this.#parts;
+    this.#hasNewRequest = true;
     const known = keys.map((key) => this.#byKey.get(key)).find((read) => read !== undefined);
     let outcome: Checked<Answer> = refuse(OVERLOADED);
     if (known !== undefined) outcome = await known.join(request, feed.version);
     else if (clock.now() + this.#expectedDelayOf(request) <= request.deadline)
       outcome = await this.#create(keys, request);
-    const key = keys.at(-1) ?? '';
-    if (outcome.type === 'ok') this.#refusedKeys.delete(key);
-    else this.#refusedKeys.set(key, true, key.length + 1);
+    this.#load.noteOutcome(keys.at(-1) ?? '', outcome.type === 'ok');
     if (outcome.type === 'ok' || outcome.problem !== OVERLOADED) return outcome;
-    return refuse({ ...OVERLOADED, retryAfterSeconds: this.#retryAfterSeconds() });
+    return refuse({ ...OVERLOADED, retryAfterSeconds: this.#load.nextRetryAfterSeconds() });
   }
 
   #create(keys: readonly string[], request: ReadRequest): Promise<Checked<Answer>> {
@@ -101,14 +103,7 @@ export class LongReads {
     const [own, other] = isWait ? [waits, reads] : [reads, waits];
     const ahead = own.countAhead(requester.claimant) + 1;
     const unstarted = this.#running.filter(({ steps }) => steps === 0).length;
-    return (unstarted + ahead + Math.min(ahead, other.length)) * this.#msPerRead;
-  }
-
-  /** Spreads the retries over a time that grows with the overload, so that refusals leave time for reads. */
-  #retryAfterSeconds(): number {
-    const backlogSeconds = (this.#refusedKeys.size * this.#msPerRead) / 1000;
-    this.#refusals += 1;
-    return 1 + (this.#refusals % Math.min(1 + Math.floor(backlogSeconds / 4), MAX_RETRY_AFTER_SECONDS));
+    return (unstarted + ahead + Math.min(ahead, other.length)) * this.#load.msPerRead;
   }
 
   #register(read: LongRead, key: string): void {
@@ -122,7 +117,7 @@ export class LongReads {
     if (!read.needsRound) {
       for (const key of read.keys) this.#byKey.delete(key);
     } else if (this.#admitted < MAX_AT_ONCE) {
-      if (this.#admitted === 0) this.#resume();
+      if (this.#admitted === 0) this.#load.noteResumption(this.#parts.clock.now());
       this.#admitted += 1;
       this.#begin(read);
     } else {
@@ -133,14 +128,6 @@ export class LongReads {
         this.#schedule(read);
       });
     }
-  }
-
-  /** Called when the first read begins after a pause. */
-  #resume(): void {
-    const now = this.#parts.clock.now();
-    // By then all refused clients have come back, or have given up.
-    if (now - this.#lastEndAt > 2 * MAX_RETRY_AFTER_SECONDS * 1000) this.#refusedKeys.clear();
-    this.#lastEndAt = now;
   }
 
   #begin(read: LongRead): void {
@@ -168,25 +155,27 @@ export class LongReads {
     this.#isOldestNext = !this.#isOldestNext;
     if (this.#isOldestNext) return 0;
     const index = this.#running.findIndex(({ steps }, i) => i > 0 && steps < LONG_STEPS);
-    return index > 0 && (index - 1) * this.#msPerRead <= MAX_WAITING_WORK_MS ? index : 0;
+    return index > 0 && (index - 1) * this.#load.msPerRead <= MAX_WAITING_WORK_MS ? index : 0;
   }
 
   #turn(): void {
     this.#isTurnDue = false;
+    const now = this.#parts.clock.now();
+    [this.#hadNewRequest, this.#hasNewRequest] = [this.#hasNewRequest, false];
+    if (!this.isInBurst || now - this.#lastStepAt >= MAX_PAUSE_MS) this.#step(now);
+    this.#continue();
+  }
+
+  #step(now: number): void {
     const running = this.#running;
     const index = this.#choose();
     const read = running[index];
     if (read === undefined) return;
-    const now = this.#parts.clock.now();
     const { hasEnded, hasFinishedLargeJob } = read.proceed(now);
-    if (hasFinishedLargeJob) {
-      const ms = now - this.#lastEndAt;
-      this.#msPerRead = this.#msPerRead === 0 ? ms : this.#msPerRead + SMOOTHING * (ms - this.#msPerRead);
-      this.#lastEndAt = now;
-    }
+    this.#lastStepAt = this.#parts.clock.now();
+    if (hasFinishedLargeJob) this.#load.noteFinishedRead(now);
     if (hasEnded || hasFinishedLargeJob) running.splice(index, 1);
     if (hasEnded) this.#end(read);
     else if (hasFinishedLargeJob) running.push(read);
-    this.#continue();
   }
 }

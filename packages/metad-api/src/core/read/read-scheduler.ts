@@ -10,6 +10,7 @@ import { errorAnswer } from '../render/error-answer.ts';
 import type { ReadResult } from '../render/read-result.ts';
 import { problemAnswer, renderResult } from '../render/render.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
+import { METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { Patience, ReadParts, ReadRequest, SharedParts } from './long-read.ts';
@@ -48,6 +49,8 @@ const UNLIMITED: Patience = { deadline: Number.POSITIVE_INFINITY, isWait: false 
 const MAX_TURN_MS = 20;
 /** Shorter reads are not worth a timer. */
 const MIN_COUNTED_MS = 1;
+/** In a burst, an attempt is abandoned early, because most attempts then fail. */
+const BURST_LIMITS: ReadLimits = { ...METADATA_LIMITS, yieldsAfter: 128 };
 
 /**
  * Runs reads of the state. Each response shows a single version, and none blocks the event loop for long.
@@ -103,10 +106,7 @@ export class ReadScheduler {
     return !this.#isBusy && !(this.#attempt(ask) instanceof Attempt);
   }
 
-  /**
-   * A busy node gives a read only one step at once. Node.js accepts one connection in each turn of the event loop, so
-   * the attempts of a burst of clients delay every connection behind them.
-   */
+  /** A busy node gives a read only one step at once. */
   get #isBusy(): boolean {
     return this.#spentMs >= MAX_TURN_MS || this.#longReads.hasBacklog;
   }
@@ -146,11 +146,13 @@ export class ReadScheduler {
 class Attempt implements SharedParts {
   /** The key of the response, followed by the key of the large part that the attempt could not finish. */
   readonly keys: string[];
+  readonly limits: ReadLimits;
   readonly #longReads: LongReads;
 
   constructor(longReads: LongReads, key: string) {
     this.#longReads = longReads;
     this.keys = [key];
+    this.limits = longReads.isInBurst ? BURST_LIMITS : METADATA_LIMITS;
   }
 
   *once<T>(key: string, steps: Steps<T>): Steps<T> {

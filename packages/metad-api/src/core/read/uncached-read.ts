@@ -81,20 +81,22 @@ export class UncachedRead implements ScheduledRead {
   *read(shared: SharedParts): Steps<TreeReadOutcome> {
     const { access, mapping } = this.entitlement;
     const { path } = this.question;
-    if (access === null) return yield* readWhole(this);
+    if (access === null) return yield* readWhole(this, shared);
     const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
     if (mapped?.type === 'group') {
       this.#assembled = yield* this.#joinFields(mapped.keys, new BranchRenderer(this, access, shared));
     } else {
       const branch = branchAt(this.entitlement, path);
-      if (branch === null || !isDivisible(branch, access)) return yield* readWhole(this);
+      if (branch === null || !isDivisible(branch, access)) return yield* readWhole(this, shared);
       const small = this.cache.lastSizeOf(this.key) > SMALL_BRANCH.maxLeaves ? null : this.#readSmall();
       if (small !== null) return outcomeOf(small);
       const part = yield* new BranchRenderer(this, access, shared).assemble(branch, new Position(this.form));
       if (part !== null && part !== 'whole') this.#assembled = this.#store(part);
     }
     // If the parts are too large together, only a read of the whole response tells whether it is too large.
-    return this.#assembled === null ? yield* readWhole(this) : { type: 'made', answer: this.#assembled };
+    return this.#assembled === null
+      ? yield* readWhole(this, shared)
+      : { type: 'made', answer: this.#assembled };
   }
 
   keep(made: Answer): Answer {
@@ -154,7 +156,7 @@ function outcomeOf(found: ReadResult): TreeReadOutcome {
   return found.type === 'missing' ? refuse(MISSING) : found;
 }
 
-function* readWhole(read: UncachedRead): Steps<TreeReadOutcome> {
+function* readWhole(read: UncachedRead, { limits }: SharedParts): Steps<TreeReadOutcome> {
   const { question, view, version, entitlement, bootViews } = read;
   const { path } = question;
   const boot = bootAt(entitlement, path);
@@ -164,7 +166,7 @@ function* readWhole(read: UncachedRead): Steps<TreeReadOutcome> {
     const headers = tagHeaders(version, question.form.format);
     return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
   }
-  const reader = new LeafReader(view, METADATA_LIMITS);
+  const reader = new LeafReader(view, limits);
   const found = yield* readMetadata(reader, entitlement, path, bootViews);
   return reader.isOverLimit ? refuse(TOO_LARGE) : outcomeOf(found);
 }

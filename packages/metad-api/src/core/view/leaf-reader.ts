@@ -6,6 +6,8 @@ export interface ReadLimits {
   readonly maxLeaves: number;
   /** Maximum total size of the values. The last value may exceed it. */
   readonly maxBytes: number;
+  /** Beyond this number of leaves, the reader yields after each query, even if its step is not full. */
+  readonly yieldsAfter?: number;
 }
 
 /** The limits of a response of the metadata API. */
@@ -107,7 +109,8 @@ export class LeafReader {
         if (!this.#countValue(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
-      if (this.#meter.shouldYieldAfter(QUERY_COST + page.length, characters)) yield;
+      const isStepFull = this.#meter.shouldYieldAfter(QUERY_COST + page.length, characters);
+      if (isStepFull || this.#leaves > (this.#limits.yieldsAfter ?? Number.POSITIVE_INFINITY)) yield;
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
       const skippedBranch = takes === null || takes(last) ? null : closedBranch?.(last);

@@ -20,8 +20,11 @@ const stored = storedOnce((replica) => {
   writeMany({ replica }, '/big', 'x'.repeat(4096), 400);
   writeMany({ replica }, '/huge', 'x'.repeat(4096), 2400);
   writeMany({ replica }, '/medium', 'x'.repeat(4096), 24);
+  writeMany({ replica }, '/many', 'x', 4000);
   const leaves = Array.from({ length: CLIENTS }, (_, n) =>
-    ['big', 'huge', 'medium'].map((name) => [`/${clientOf(n)}/${name}/own-${n}`, `/${name}`] as const),
+    ['big', 'huge', 'medium', 'many'].map(
+      (name) => [`/${clientOf(n)}/${name}/own-${n}`, `/${name}`] as const,
+    ),
   ).flat();
   writeDirectly(replica, { type: 'merge', tree: 'mapping', leaves });
 });
@@ -146,6 +149,24 @@ test('boot files, small reads and operators are served while large reads are ref
   expect(node.clock.now() - start).toBeLessThan(2000);
   expect((await untilDone(node, flood)).map(({ status }) => status)).toContain(503);
   expect((await operator).status).toBe(200);
+});
+
+test('a burst of clients, one in each turn, makes the turns short, and the reads still advance', async () => {
+  const { node, valuesRead } = slowNode(0.01);
+  const gone = new AbortController();
+  const [costs, responses]: [number[], Promise<Response>[]] = [[], []];
+  for (let n = 0; n < CLIENTS; n += 1) {
+    const before = valuesRead();
+    responses.push(node.metadata('/self/many', { client: clientOf(n), signal: gone.signal }));
+    await nextTurn();
+    costs.push(valuesRead() - before);
+  }
+  gone.abort();
+  await untilDone(node, responses);
+  const overloaded = costs.slice(20).sort((a, b) => a - b);
+  // An attempt and a step would each read more than 500 values.
+  expect(overloaded[overloaded.length / 2]).toBeLessThan(200);
+  expect(overloaded.filter((cost) => cost > 500).length).toBeGreaterThan(5);
 });
 
 test('a moderate read overtakes long ones, which finish one after the other', async () => {
