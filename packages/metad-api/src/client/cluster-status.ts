@@ -50,6 +50,8 @@ export interface ClusterStatus {
   readonly rewrite?: string | null;
   /** Threads of the node that don't respond, such as `http`. Since release 0.3.0. */
   readonly stuck_threads?: readonly string[] | null;
+  /** What the node has refused because of overload in the last 30 s: `read` or `write`. Since release 0.10.0. */
+  readonly overloaded?: readonly string[] | null;
   /** Log lines that the node has dropped since its start. Since release 0.3.0. */
   readonly dropped_log_lines?: number | null;
   /** Whether `metad --check` would refuse the node's files as they are now. Nodes up to release 0.6.0 don't report it. */

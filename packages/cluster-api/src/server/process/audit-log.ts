@@ -1,6 +1,7 @@
 import type { AuditEntry } from '@metad/metad-api';
 import type { Logger } from 'pino';
 import { LogLimit } from './log-limit.ts';
+import { noteOverload } from './vitals.ts';
 
 const REFUSED = new Set([401, 403]);
 
@@ -13,6 +14,7 @@ export function auditLog(logger: Logger): (entry: AuditEntry) => void {
   return ({ isShed, ...audit }) => {
     if (isShed) {
       const kind = audit.app === 'metadata' ? 'read' : 'write';
+      noteOverload(kind);
       if (limit.allows(`overloaded ${kind}: ${audit.name ?? 'unknown'}`))
         logger.warn({ request: audit }, `refused a ${kind} because of overload; the client may retry it`);
       return;

@@ -1,14 +1,25 @@
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
-// The health of the process itself: stuck threads, dropped log lines, and invalid settings. The consensus thread (the
-// main thread, which runs Raft) and the HTTP thread (which serves clients) watch each other with a `ThreadWatch`.
+// The health of the process itself: stuck threads, overload, dropped log lines, and invalid settings. The consensus
+// thread (the main thread, which runs Raft) and the HTTP thread (which serves clients) watch each other with a
+// `ThreadWatch`.
 
 const PING_INTERVAL_MS = 1_000;
 /** A thread is stuck when a ping is unanswered for this many intervals. */
 const STUCK_INTERVALS = 5;
 
+/** A node counts as overloaded for this long after a refusal. Refused clients retry within 10 s. */
+const OVERLOAD_NANOS = 30_000_000_000n;
+
 const watches = new Set<ThreadWatch>();
 const dropped = new BigInt64Array(processMemory('metad.dropped', BigInt64Array.BYTES_PER_ELEMENT));
+/** The values of `process.hrtime` until which reads and writes count as overloaded. */
+const overloadedUntil = new BigInt64Array(
+  processMemory('metad.overload', 2 * BigInt64Array.BYTES_PER_ELEMENT),
+);
+
+const OVERLOAD_KINDS = ['read', 'write'] as const;
+type OverloadKind = (typeof OVERLOAD_KINDS)[number];
 
 /** Whether `metad --check` would reject the current configuration files. This is set only in the main thread. */
 export const configOnDisk = { isInvalid: false };
@@ -28,6 +39,15 @@ export function droppedLogLines(): number {
 
 export function countDroppedLogLines(lines: number): void {
   Atomics.add(dropped, 0, BigInt(lines));
+}
+
+/** Returns the kinds of requests that any thread has recently refused because of overload. */
+export function overloadedKinds(): OverloadKind[] {
+  return OVERLOAD_KINDS.filter((_, i) => process.hrtime.bigint() < Atomics.load(overloadedUntil, i));
+}
+
+export function noteOverload(kind: OverloadKind): void {
+  Atomics.store(overloadedUntil, OVERLOAD_KINDS.indexOf(kind), process.hrtime.bigint() + OVERLOAD_NANOS);
 }
 
 /** Returns memory that this thread shares with all threads that it starts later. */

@@ -253,11 +253,25 @@ export function warningOf(test: string, { fault, remedy }: Fault): Finding {
   return { test, passed: true, warning: true, fault, remedy };
 }
 
+const OVERLOAD_REMEDIES = {
+  read: 'Let those clients request patches or smaller paths, or add a learner',
+  write: 'Let those clients send fewer large writes at the same time',
+};
+
 function warningsAbout({ id, status, role }: Member, { asked, members }: ClusterView): Finding[] {
   if (status === null) return [];
   const warn = (test: string, fault: string, remedy: string) =>
     warningOf(test, { fault: `node ${id}: ${fault}`, remedy });
   const warnings = (status.exposures ?? []).map(({ fault, remedy }) => warn('security', fault, remedy));
+  for (const [kind, remedy] of Object.entries(OVERLOAD_REMEDIES))
+    if (status.overloaded?.includes(kind))
+      warnings.push(
+        warn(
+          'overload',
+          `it has refused ${kind}s because of overload in the last 30 s, so their clients must retry`,
+          `search the log of node ${id} for "refused a ${kind} because of overload" to find the clients and paths. ${remedy}`,
+        ),
+      );
   if (status.dropped_log_lines) {
     const fault = `${status.dropped_log_lines} log lines were dropped since the node started`;
     warnings.push(warn('log', fault, 'check the program that reads its log, such as journald'));

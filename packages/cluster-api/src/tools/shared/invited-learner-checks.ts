@@ -88,6 +88,11 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     remedy: 'check the program that reads their logs, such as journald',
   },
   {
+    name: 'overloaded',
+    has: ({ status }) => Boolean(status?.overloaded?.length),
+    remedy: 'search their logs for "because of overload" to find the clients and paths, or add a learner',
+  },
+  {
     name: 'slow',
     has: (learner) => slownessOf(learner) !== null,
     remedy: 'find the cause in metadctl status. See "A slow node" in docs/operations/incidents.md',

@@ -125,6 +125,7 @@ test.each<[string, Situation, isAwaited: boolean]>([
     false,
   ],
   ['slow', { report: { slow: { cause: 'disk', delay_ms: 800, fastest_ms: 2 } } }, false],
+  ['overloaded', { report: { overloaded: ['read'] } }, false],
   ['with a wrong clock', { report: { clock_skew_ms: -60_000 } }, false],
   ['with dropped log lines', { report: { dropped_log_lines: 3 } }, false],
 ])('a learner that is %s is one warning: %j', (name, situation, awaited) => {

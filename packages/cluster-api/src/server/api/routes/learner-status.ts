@@ -28,6 +28,7 @@ const REPORTED = z.object({
   cleared_version: shape.cleared_version,
   rewrite: TEXT.nullable(),
   stuck_threads: z.array(TEXT).max(4),
+  overloaded: z.array(TEXT).max(4).optional(),
   dropped_log_lines: shape.dropped_log_lines,
   config_invalid: shape.config_invalid.optional(),
   stale: shape.stale,

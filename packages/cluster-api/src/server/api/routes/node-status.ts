@@ -17,7 +17,7 @@ import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { configOnDisk, droppedLogLines, stuckThreads } from '../../process/vitals.ts';
+import { configOnDisk, droppedLogLines, overloadedKinds, stuckThreads } from '../../process/vitals.ts';
 import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
 import { readBackupRecords } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
@@ -156,6 +156,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
   });
   return {
     stuck_threads: [...stuckThreads()],
+    overloaded: overloadedKinds(),
     dropped_log_lines: droppedLogLines(),
     config_invalid: configOnDisk.isInvalid,
     exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),

@@ -209,6 +209,11 @@ const TYPED = {
   leader_priority: COUNT.describe('The preference for this node as the leader. Higher numbers are preferred'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),
+  overloaded: z
+    .array(z.string())
+    .describe(
+      'The kinds of requests, read or write, that the node has refused because of overload in the last 30 s',
+    ),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),
   config_invalid: z
     .boolean()
