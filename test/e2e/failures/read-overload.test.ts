@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
 import { SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -10,8 +13,20 @@ const cluster = useCluster();
 const CLIENTS = times(250, (i) => `192.0.2.${i + 1}`);
 const GUEST = '198.51.100.1';
 
+beforeAll(() => cluster.form(1));
+
+test('a burst of connections fits into the queue of a node that accepts none', async () => {
+  const count = Math.min(800, Number(readFileSync('/proc/sys/net/core/somaxconn', 'utf8')));
+  cluster.pause(1);
+  const sockets = times(count, () => connect(cluster.node(1).ports.metadata, '127.0.0.1'));
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    cluster.resume(1);
+  });
+  expect(await Promise.all(sockets.map((socket) => once(socket, 'connect')))).toHaveLength(count);
+});
+
 test('health, the metric and the log report the refusals that guests got, and boots go on', async () => {
-  await cluster.form(1);
   await cluster.manage(1, 'PUT', '/v1/data/large', values(90_000));
   // Different wildcard rules keep the clients from sharing a rendering.
   const rulesOf = (client: string) => [

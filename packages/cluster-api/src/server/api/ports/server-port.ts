@@ -5,6 +5,11 @@ import { formatAddress, type ListenAddress } from '../../../common/values/addres
 import type { SecureConnections, ServerTls } from '../../tls/server.ts';
 import type { Connections } from './connections.ts';
 
+/**
+ * The connections that may wait to be accepted. A burst of clients overflows Node.js's default of 511, and each further
+ * client then waits a second or more until it repeats its SYN.
+ */
+const ACCEPT_QUEUE = 4096;
 /** How often a closing port closes idle connections. */
 const IDLE_CHECK_MS = 50;
 /** How long a closing port waits for the first request of a connection. */
@@ -159,7 +164,7 @@ export class ServerPort {
         reject(new ListenError(explainListenError(where, error)));
       };
       server.once('error', fail);
-      server.listen(address, () => {
+      server.listen({ ...address, backlog: ACCEPT_QUEUE }, () => {
         server.off('error', fail);
         this.#number = (server.address() as AddressInfo).port;
         // `accept(false)` may have been called in the meantime.
