@@ -122,6 +122,31 @@ test.for([{}, { rules: privateKeys }])(
   },
 );
 
+test('a member that updates the listing of another member does not add its own secret', async () => {
+  const { node, change } = await cluster({ rules: privateKeys });
+  await node.json('/self', clientOf(0));
+  await change('changed');
+  expect(await node.json('/self', clientOf(3))).toHaveProperty('hosts.i-3.token');
+  const seen = await node.json('/self', clientOf(1));
+  expect(seen).toHaveProperty('hosts.i-3.v0', 'changed');
+  expect(JSON.stringify(seen).match(/token-\d+/g)).toEqual(['token-1']);
+});
+
+test.for(['published', 'not yet published'])(
+  'a listing shows all values of a write that is %s',
+  async (state) => {
+    const { node } = await cluster({ rules: privateKeys });
+    await node.json('/self', clientOf(0));
+    if (state !== 'published') node.replica.holdBack();
+    const leaves = [5, 6].map((n) => [`/cl/hosts/i-${n}/v0`, 'changed'] as const);
+    node.replica.applyAll([writeOf([{ type: 'merge', tree: 'data', leaves }])]);
+    const changed = { v0: 'changed' };
+    expect(await node.json('/self', clientOf(1))).toMatchObject({
+      hosts: { 'i-5': changed, 'i-6': changed },
+    });
+  },
+);
+
 test('a new member in a layer is read once for all members', async () => {
   const { node, takeReads } = await cluster({ mapping: ownLayer });
   await Promise.all(NUMBERS.map((n) => node.json('/self', clientOf(n))));
