@@ -6,6 +6,8 @@ const MAX_PAGE_ROWS = 512;
 const PAGE_CHARACTERS = 128 * 1024;
 /** Maximum time of a stream. SQLite's write-ahead log can't be reset while a read transaction is open. */
 const DEADLINE_MS = 60_000;
+/** Each page that the client takes extends the deadline, so that a large state can be read from a busy node. */
+const MS_PER_PAGE = 25;
 
 /** Maximum number of open streams. Each has its own database connection with a read transaction. */
 const MAX_OPEN = 8;
@@ -42,6 +44,7 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
   const encoder = new TextEncoder();
   let after = '';
   let timer: NodeJS.Timeout | null = null;
+  let extensionMs = 0;
   const close = () => {
     if (timer === null) return;
     clearTimeout(timer);
@@ -51,16 +54,21 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
   const body = new ReadableStream<Uint8Array>(
     {
       start: (controller) => {
-        timer = setTimeout(() => {
-          close();
-          controller.error(new Error('the client took too long to read the response'));
-        }, DEADLINE_MS).unref();
+        const expire = (): void => {
+          if (extensionMs === 0) {
+            close();
+            controller.error(new Error('the client took too long to read the response'));
+          } else timer = setTimeout(expire, extensionMs).unref();
+          extensionMs = 0;
+        };
+        timer = setTimeout(expire, DEADLINE_MS).unref();
       },
       pull: (controller) => {
         try {
           const { items, last } = readPage(view, after);
           const opening = after === '' ? '{"OK":[' : items && ',';
           controller.enqueue(encoder.encode(opening + items + (last === null ? ']}' : '')));
+          if (after !== '') extensionMs += MS_PER_PAGE;
           after = last ?? after;
           if (last !== null) return;
         } catch (error) {
