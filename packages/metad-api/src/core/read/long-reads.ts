@@ -4,6 +4,7 @@ import { type Checked, refuse } from '../http/problem.ts';
 import { FairQueue } from './fair-queue.ts';
 import { LongRead, OVERLOADED, type ReadParts, type ReadRequest } from './long-read.ts';
 import { ReadLoad } from './read-load.ts';
+import { SpareTurns } from './spare-turns.ts';
 
 /** Maximum number of reads in progress. Each holds a read transaction. */
 const MAX_AT_ONCE = 8;
@@ -15,9 +16,6 @@ const MAX_QUEUED = 4096;
 const LONG_STEPS = 64;
 /** No further read begins while the waiting long reads need more than this time. It would only be finished too late. */
 const MAX_WAITING_WORK_MS = 1000;
-
-/** Steps pause for at most this time while new requests keep arriving. */
-const MAX_PAUSE_MS = 10;
 
 /**
  * The reads that take more than one turn of the event loop. Each turn runs one step of one of them, so other requests
@@ -32,6 +30,7 @@ const MAX_PAUSE_MS = 10;
  */
 export class LongReads {
   readonly budget = new Budget({ things: 'queued requests for large responses', limit: MAX_QUEUED });
+  readonly turns: SpareTurns;
   /** The two queues are served alternately, so that neither waiting clients nor new readers can starve the others. */
   readonly #queues = { reads: new FairQueue(this.budget), waits: new FairQueue(this.budget) };
   readonly #parts: ReadParts;
@@ -42,16 +41,12 @@ export class LongReads {
   readonly #running: LongRead[] = [];
   /** The number of reads that are running, or that a queue has just admitted. */
   #admitted = 0;
-  #isTurnDue = false;
   #isOldestNext = false;
   #areWaitsNext = false;
-  /** Whether a request has joined in this turn of the event loop, and in the previous turn. */
-  #hasNewRequest = false;
-  #hadNewRequest = false;
-  #lastStepAt = 0;
 
   constructor(parts: ReadParts) {
     this.#parts = parts;
+    this.turns = new SpareTurns(parts.clock, () => this.#step());
     parts.feed.listen((changes) => {
       if (changes.some((change) => change.type === 'reset')) for (const read of this.#running) read.outdate();
     });
@@ -59,15 +54,6 @@ export class LongReads {
 
   get hasBacklog(): boolean {
     return this.budget.used > 0;
-  }
-
-  /**
-   * Whether requests for large responses arrive in each turn of the event loop, although the node is overloaded. Node.js
-   * accepts only one connection in each turn. So the turns must then be short, or a boot file would wait for seconds in
-   * the kernel's queue of connections.
-   */
-  get isInBurst(): boolean {
-    return this.#hadNewRequest && this.hasBacklog;
   }
 
   /** Whether a request that needs this response or part must call `join`, without trying to read it at once. */
@@ -78,7 +64,6 @@ export class LongReads {
   /** Joins the read that has one of these keys, or begins a new one. */
   async join(keys: readonly string[], request: ReadRequest): Promise<Checked<Answer>> {
     const { feed, clock } = this.#parts;
-    this.#hasNewRequest = true;
     const known = keys.map((key) => this.#byKey.get(key)).find((read) => read !== undefined);
     let outcome: Checked<Answer> = refuse(OVERLOADED);
     if (known !== undefined) outcome = await known.join(request, feed.version);
@@ -133,7 +118,7 @@ export class LongReads {
   #begin(read: LongRead): void {
     if (read.beginRound(this.#parts)) this.#running.push(read);
     else this.#end(read);
-    this.#continue();
+    this.turns.resume();
   }
 
   #end(read: LongRead): void {
@@ -144,12 +129,6 @@ export class LongReads {
     this.#schedule(read);
   }
 
-  #continue(): void {
-    if (this.#isTurnDue || this.#running.length === 0) return;
-    this.#isTurnDue = true;
-    setImmediate(() => this.#turn());
-  }
-
   /** Returns the index of the running read that takes the next step. */
   #choose(): number {
     this.#isOldestNext = !this.#isOldestNext;
@@ -158,24 +137,18 @@ export class LongReads {
     return index > 0 && (index - 1) * this.#load.msPerRead <= MAX_WAITING_WORK_MS ? index : 0;
   }
 
-  #turn(): void {
-    this.#isTurnDue = false;
-    const now = this.#parts.clock.now();
-    [this.#hadNewRequest, this.#hasNewRequest] = [this.#hasNewRequest, false];
-    if (!this.isInBurst || now - this.#lastStepAt >= MAX_PAUSE_MS) this.#step(now);
-    this.#continue();
-  }
-
-  #step(now: number): void {
+  /** Returns whether a read is still running. */
+  #step(): boolean {
     const running = this.#running;
     const index = this.#choose();
     const read = running[index];
-    if (read === undefined) return;
+    if (read === undefined) return false;
+    const now = this.#parts.clock.now();
     const { hasEnded, hasFinishedLargeJob } = read.proceed(now);
-    this.#lastStepAt = this.#parts.clock.now();
     if (hasFinishedLargeJob) this.#load.noteFinishedRead(now);
     if (hasEnded || hasFinishedLargeJob) running.splice(index, 1);
     if (hasEnded) this.#end(read);
     else if (hasFinishedLargeJob) running.push(read);
+    return running.length > 0;
   }
 }

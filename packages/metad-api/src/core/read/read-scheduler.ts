@@ -81,6 +81,13 @@ export class ReadScheduler {
    * `patience`; any other request waits as long as it takes.
    */
   run(ask: Ask, form: Form, requester: Requester, patience?: Patience): Answer | Promise<Answer> {
+    // On an overloaded node, a read that can be refused lets other requests go first.
+    if (this.#longReads.hasBacklog && Number.isFinite(patience?.deadline))
+      return this.#longReads.turns.wait().then(() => this.#run(ask, form, requester, patience));
+    return this.#run(ask, form, requester, patience);
+  }
+
+  #run(ask: Ask, form: Form, requester: Requester, patience?: Patience): Answer | Promise<Answer> {
     const first = this.#attempt(ask);
     if (!(first instanceof Attempt)) return first;
     const jobAt: ReadRequest['jobAt'] = (view, version, shared) => {
@@ -152,7 +159,7 @@ class Attempt implements SharedParts {
   constructor(longReads: LongReads, key: string) {
     this.#longReads = longReads;
     this.keys = [key];
-    this.limits = longReads.isInBurst ? BURST_LIMITS : METADATA_LIMITS;
+    this.limits = longReads.turns.hasWaitingRequests ? BURST_LIMITS : METADATA_LIMITS;
   }
 
   *once<T>(key: string, steps: Steps<T>): Steps<T> {
