@@ -307,6 +307,11 @@ components:
           items:
             type: string
           description: Threads of the node that don't respond
+        overloaded:
+          type: array
+          items:
+            type: string
+          description: The kinds of requests, read or write, that the node has refused because of overload in the last 30 s
         dropped_log_lines:
           type: integer
           minimum: 0
@@ -779,6 +784,7 @@ components:
         - leader_priority
         - clock_skew_ms
         - stuck_threads
+        - overloaded
         - dropped_log_lines
         - config_invalid
         - exposures
