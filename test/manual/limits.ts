@@ -219,6 +219,11 @@ const LOAD: readonly Row[] = [
     `${count('metad-api/core/read/long-reads', 'MAX_QUEUED')}, each for ${time('metad-api/core/read/cached-reader', 'MAX_DELAY_MS')}`,
     '[429 or 503](#too-many-large-reads)',
   ],
+  [
+    'streams of `/read-all`',
+    `${count('cluster-api/server/api/routes/read-all', 'MAX_OPEN')} at once, each for ${time('cluster-api/server/api/routes/read-all', 'DEADLINE_MS')}, plus ${time('cluster-api/server/api/routes/read-all', 'MS_PER_PAGE')} for each page of ${count('cluster-api/server/api/routes/read-all', 'MAX_PAGE_ROWS')} values`,
+    '503; a late stream is closed',
+  ],
   ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
   [
     'queries for readers and rollouts',
