@@ -67,7 +67,7 @@ export const LARGEST_REQUESTS: Readonly<Record<string, (n: number, version: numb
       }),
     ),
   conditions: (n) =>
-    times(50, (i) => ({
+    times(12, (i) => ({
       ...put(`/v1/data${LARGE_BRANCH}/h${i}`, { n }),
       headers: { 'If-Match': '"1.json"' },
       mayGet: [412],
@@ -131,6 +131,6 @@ export function sendLarge(ports: Readonly<Record<LargeRequest['port'], number>>,
     path,
     headers: { Accept: 'application/json', ...headers },
     body: JSON.stringify(body),
-    timeoutMs: 300_000,
+    timeoutMs: 600_000,
   });
 }

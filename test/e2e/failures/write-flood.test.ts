@@ -143,7 +143,8 @@ test('a mix of the largest requests on all ports does not disturb the cluster', 
     for (let kind = kinds.pop(); kind !== undefined; kind = kinds.pop()) {
       const [id, n] = [1 + random.below(3), kinds.length];
       const requests = kind[1](n, await cluster.version(id));
-      await Promise.all(requests.map((request) => complete(id, request)));
+      const refusals = await Promise.all(requests.map((request) => complete(id, request)));
+      console.info(`${kind[0]}: done after ${refusals.flat().length} refusals`);
     }
   };
   await expectToWithstand('mix', () => Promise.all(times(3, clientOf)));
