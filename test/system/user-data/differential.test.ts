@@ -102,12 +102,12 @@ function throughSnippet(file: Buffer): Boot {
   return { hasNewDisk: true, drive, files: { 'meta-data': '{"role": "web"}', 'user-data': file } };
 }
 
-/** Returns what a node serves for this file between two others. */
-async function merge(file: Buffer): Promise<Buffer> {
+/** Returns what a node serves for these files between two others. */
+async function merge(...tested: Buffer[]): Promise<Buffer> {
   const { node, must } = hostNode({ level: MERGE_LEVEL });
   const files = {
     before: script('other-before'),
-    tested: { base64: file.toString('base64') },
+    ...Object.fromEntries(tested.map((file, i) => [`tested-${i}`, { base64: file.toString('base64') }])),
     after: script('other-after'),
   };
   for (const [name, content] of Object.entries(files))
@@ -154,5 +154,18 @@ describe.each(SUITES)(`the cloud-init of %s (seed ${SEED})`, (suite) => {
       /^(?:other|script|untyped|template|failing)-/.test(line),
     );
     expect([scripts?.at(0), scripts?.at(-1)]).toEqual(['other-before', 'other-after']);
+  });
+
+  test('keeps the order of scripts and runcmd within each of two merged files', async () => {
+    const base = fileOf([['config'], ['script', 'setup.sh']]);
+    const app = fileOf([['boothook'], ['perOnce'], ['script', 'install.sh'], ['config']]);
+    const [outcome] = await bootWithDrive(suite, [directly(await merge(base, app))]);
+    const [install, runOfBase, runOfApp, setup] = ['script-2', 'run config-0', 'run config-3', 'script-1'];
+    expect(outcome?.output.filter((line) => /^(?:script|run)/.test(line))).toEqual([
+      install,
+      runOfBase,
+      runOfApp,
+      setup,
+    ]);
   });
 });

@@ -23,17 +23,15 @@ export function originalNameOf({ filename }: MimePart, index: number): string {
 export function nameParts(bootFile: string, files: readonly SplitFile[]): MimePart[] {
   // A guest that includes both boot files keeps all their scripts in one folder.
   const letter = bootFile === 'vendor-data' ? 'a' : 'b';
-  const followsRuncmd = (file: SplitFile, part: SplitFile['parts'][number]) =>
-    bootFile === 'user-data' &&
-    file.hasRuncmd &&
-    folderOf(part) === USER_SCRIPTS &&
-    part.originalName > 'runcmd';
-  // There is only one joined `runcmd`. Once a script has to follow it, the scripts of all later files must follow it too.
-  const firstLate = files.findIndex((file) => file.parts.some((part) => followsRuncmd(file, part)));
+  const followsRuncmd = (part: SplitFile['parts'][number]) =>
+    bootFile === 'user-data' && folderOf(part) === USER_SCRIPTS && part.originalName > 'runcmd';
+  // There is only one joined `runcmd`. A file that has a `runcmd` keeps each of its scripts on the same side of it. The
+  // scripts of any other file follow the scripts of all earlier files.
+  const firstLate = files.findIndex(({ hasRuncmd, parts }) => hasRuncmd && parts.some(followsRuncmd));
   return files.flatMap((file, at) =>
     nameWithinFile(file).map((part) => {
       const isInLaterFile = firstLate >= 0 && at > firstLate && folderOf(part) === USER_SCRIPTS;
-      const prefix = isInLaterFile || followsRuncmd(file, part) ? 'script' : 'part';
+      const prefix = (file.hasRuncmd ? followsRuncmd(part) : isInLaterFile) ? 'script' : 'part';
       return { ...part, filename: `${prefix}-${letter}${twoDigits(at)}-${part.filename}` };
     }),
   );

@@ -72,6 +72,29 @@ test.for([
   expect(folder.sort().map(([, line]) => line)).toEqual(order);
 });
 
+test("each of two files keeps its scripts on their side of the file's own runcmd", async () => {
+  const { must, served } = await stacked();
+  const head = 'Content-Type: multipart/mixed; boundary=b\nMIME-Version: 1.0\n\n';
+  for (const [path, profile] of [
+    [BASE, 'base'],
+    [WEB, 'web'],
+  ]) {
+    const scripts = ['install', 'setup'].map(
+      (name) => `--b\nContent-Disposition: attachment; filename="${name}"\n\n#!/bin/sh\n${profile} ${name}\n`,
+    );
+    await must(`PUT ${path}`, having(`${head}${scripts.join('')}--b\n\n${SECOND}--b--`));
+  }
+  const parts = [...(await served()).matchAll(/filename="(.*)"\n.*\n\n#!.*\n(.*)/g)];
+  const folder = [['runcmd', 'runcmd'], ...parts.map((match) => match.slice(1))];
+  expect(folder.sort().map(([, line]) => line)).toEqual([
+    'base install',
+    'web install',
+    'runcmd',
+    'base setup',
+    'web setup',
+  ]);
+});
+
 test('the check reaches the last of many hosts', async () => {
   const { must, refused } = await stacked();
   const value = { addresses: [], profiles: ['base'] };
