@@ -74,6 +74,7 @@ export class Assignments {
   readonly segments = new Map<string, Segment>();
   readonly byName = new Map<string, Segment>();
   readonly byNetwork: ReadonlyMap<string, readonly Segment[]>;
+  #lastHandover = 0;
 
   constructor(view: SettingsReader) {
     this.revision = revisionIn(view);
@@ -85,8 +86,17 @@ export class Assignments {
       segment.leavers = BigInt(segment.leavers);
       this.segments.set(name.slice(SEGMENTS.length), segment);
       this.byName.set(segmentName(segment), segment);
+      this.#lastHandover = Math.max(this.#lastHandover, segment.handover ?? 0);
     }
     this.byNetwork = Map.groupBy(this.segments.values(), ({ network }) => network);
+  }
+
+  /**
+   * The revision that a gateway is sent. Every gateway learns of a handover, even without the segment. Otherwise it could
+   * not tell that a tap is newer than the handover when it gets the segment later.
+   */
+  revisionOf(gateway: string): number {
+    return Math.max(this.assignees.get(gateway)?.revision ?? 0, this.#lastHandover);
   }
 
   networksOf(gateway: string): (AssignedNetwork & Pick<Segment, 'handover'>)[] {

@@ -4,7 +4,7 @@ import type { GatewayKey } from './gateway-keys.ts';
 
 /** A key, with what it may read now: its own networks, and the assigned ones on the bridges that it has opted in for. */
 export interface GatewayAccess extends GatewayKey {
-  /** The revision of the gateway's assignment, if it has an assignment. */
+  /** See `Assignments.revisionOf`. Undefined instead of 0. */
   readonly revision: number | undefined;
   manages(bridge: string): boolean;
   /**
@@ -14,16 +14,16 @@ export interface GatewayAccess extends GatewayKey {
   reads(network: string, segment?: string): boolean;
 }
 
-export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assignments): GatewayAccess {
-  const assignee = assignees.get(key.name);
-  const gatewayBit = maskOf(assignee);
+export function accessOf(key: GatewayKey, assignments: Assignments): GatewayAccess {
+  const { assignees, byName, byNetwork } = assignments;
+  const gatewayBit = maskOf(assignees.get(key.name));
   const patterns = key.managedBridges?.map(matcherOf) ?? [];
   const manages = (bridge: string) => patterns.some((matches) => matches(bridge));
   // `holders` has one bit for each gateway to which the segment is assigned. The key must also allow the bridge.
   const serves = ({ holders, bridge }: Segment) => (holders & gatewayBit) !== 0n && manages(bridge);
   return {
     ...key,
-    revision: assignee?.revision,
+    revision: assignments.revisionOf(key.name) || undefined,
     manages,
     reads(network, segment) {
       if (segment === undefined)

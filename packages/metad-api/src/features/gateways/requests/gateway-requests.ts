@@ -168,7 +168,8 @@ export class GatewayRequests {
         ),
       );
     const assignments = feed.read((view) => gateways.assignments(view));
-    const { revision, prefer, replaces } = assignments.assignees.get(gateway) ?? UNASSIGNED;
+    const { prefer, replaces } = assignments.assignees.get(gateway) ?? UNASSIGNED;
+    const revision = assignments.revisionOf(gateway);
     const { cluster } = status.trusted;
     return ok(jsonAnswer({ cluster, revision, networks: assignments.networksOf(gateway), prefer, replaces }));
   }

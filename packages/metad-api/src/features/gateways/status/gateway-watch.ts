@@ -171,7 +171,7 @@ export class GatewayWatch {
   ): AssignmentStatus | null {
     const isWaiting = problems.some(({ kind }) => kind === 'restore');
     if (revision === 0 && !isWaiting) return null;
-    const applied = this.confirmationOf(name)?.applied ?? 0;
+    const applied = Math.min(this.confirmationOf(name)?.applied ?? 0, revision);
     return {
       state: isWaiting ? 'waiting' : applied < revision ? 'pending' : 'applied',
       revision,
