@@ -16498,7 +16498,7 @@ paths:
                         - nearLimit
                         - refused
                         - examples
-                    description: The networks that enroll VMs, if there are any
+                    description: The networks that enroll or refuse VMs, if any
                   revision:
                     type: integer
                     description: The newest revision of assignments that this node knows
@@ -16697,7 +16697,7 @@ paths:
                         - nearLimit
                         - refused
                         - examples
-                    description: The networks that enroll VMs, if there are any
+                    description: The networks that enroll or refuse VMs, if any
                   revision:
                     type: integer
                     description: The newest revision of assignments that this node knows

@@ -34,16 +34,18 @@ func (g *gateway) report() {
 	// Skip networks without a bridge. They have only attached taps, which is no reason for an alert.
 	bridged := slices.DeleteFunc(slices.Clone(g.config.Networks), func(n config.Network) bool { return n.Bridge == "" })
 	condition := relay.Condition{Release: g.Version, HasGuard: g.guard.State().Installed, Warnings: g.warnings(bridged), Assignment: g.applied}
+	facts := factsOf(g.ports.nics)
 	for _, nic := range g.ports.nics {
 		if nic.State == discovery.Served {
 			vm := relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud}
 			vm.Key, vm.Proof, vm.Tags = nic.VMKey, nic.Proof, strings.Join(nic.SplitTags(), ",")
-			vm.Drive = string(nic.Drive)
+			vm.Drive, vm.Home, vm.OtherMACs = string(nic.Drive), nic.Home, strings.Join(facts[nic.VMKey].OtherMACs, ",")
 			condition.VMs = append(condition.VMs, vm)
 		} else {
 			unserved := relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason}
 			link, _ := g.topology.ByIndex(nic.Index)
 			unserved.Segment, unserved.PinnedNetwork, unserved.NewNetwork = g.topology.SegmentOf(link).String(), nic.PinnedNetwork, nic.NewNetwork
+			unserved.Since = g.discovery.Places[nic.Index].Since
 			condition.Unserved = append(condition.Unserved, unserved)
 		}
 	}

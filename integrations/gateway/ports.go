@@ -84,17 +84,24 @@ func (p *ports) serve(nics []discovery.NIC) error {
 }
 
 func withoutFacts(nic discovery.NIC) discovery.NIC {
-	nic.Tags, nic.Proof, nic.Drive = "", "", ""
+	nic.Tags, nic.Proof, nic.Drive, nic.Home = "", "", "", ""
 	return nic
 }
 
-// factsOf returns the served NICs and the tags of each VM, by its VMKey.
+// factsOf returns the facts of each VM, by its VMKey.
 func factsOf(nics []discovery.NIC) map[string]relay.Facts {
 	facts := map[string]relay.Facts{}
 	for _, nic := range nics {
-		if nic.State == discovery.Served && nic.VMKey != "" {
-			facts[nic.VMKey] = relay.Facts{NICs: append(facts[nic.VMKey].NICs, relayNIC(nic).WithSegment()), Tags: nic.SplitTags(), Proof: nic.Proof}
+		if nic.VMKey == "" {
+			continue
 		}
+		vm := facts[nic.VMKey]
+		if nic.State == discovery.Served {
+			vm.NICs, vm.Tags, vm.Proof, vm.Home = append(vm.NICs, relayNIC(nic).WithSegment()), nic.SplitTags(), nic.Proof, nic.Home
+		} else if nic.MAC != "" {
+			vm.OtherMACs = append(vm.OtherMACs, nic.MAC)
+		}
+		facts[nic.VMKey] = vm
 	}
 	return facts
 }

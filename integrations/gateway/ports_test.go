@@ -9,7 +9,7 @@ import (
 	"metad/integrations/gateway/discovery"
 )
 
-func TestOnlyTheServedNICsOfOneVMBelongTogether(t *testing.T) {
+func TestOnlyTheNICsOfOneVMBelongTogether(t *testing.T) {
 	nic := func(key, mac, tags string, state discovery.State) discovery.NIC {
 		return discovery.NIC{VM: "twin", SMBIOS: discovery.SMBIOS{UUID: "same"}, VMKey: key, MAC: mac, Network: "lan", Tags: tags, State: state}
 	}
@@ -18,7 +18,7 @@ func TestOnlyTheServedNICsOfOneVMBelongTogether(t *testing.T) {
 		nic("proxmox/100", "c", "web;db", discovery.Served), nic("proxmox/100", "d", "web;db", discovery.Unserved),
 		nic("", "attached", "", discovery.Served),
 	})
-	if got := fmt.Sprint(facts); got != "map[proxmox/100:{[a@lan c@lan] [web db] } proxmox/101:{[b@lan] [] }]" {
+	if got := fmt.Sprint(facts); got != "map[proxmox/100:{[a@lan c@lan] [web db]  [d] } proxmox/101:{[b@lan] []  [] }]" {
 		t.Fatalf("got %s", got)
 	}
 }

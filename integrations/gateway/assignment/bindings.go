@@ -67,7 +67,7 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 	}
 	entries := t.at(segment)
 	if entries == nil {
-		return discovery.Place{FirstNetwork: b.Network}
+		return discovery.Place{FirstNetwork: b.Network, Since: b.Revision}
 	}
 	first := entries[0]
 	var handover uint64

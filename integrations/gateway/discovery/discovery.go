@@ -54,6 +54,8 @@ type NIC struct {
 	PinnedNetwork string `json:"pinnedNetwork,omitempty"`
 	// NewNetwork is set if the tap is held. It is the network that the tap's bridge or VLAN has now.
 	NewNetwork string `json:"newNetwork,omitempty"`
+	// Home is the network that the VM was in before another of its taps got a network. It is empty if there is no such tap.
+	Home string `json:"-"`
 	// Source is libvirt, proxmox or attach.
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
@@ -84,6 +86,8 @@ type Place struct {
 	Network, Segment, Problem string
 	// FirstNetwork is the first network that the tap has had on this segment. NewNetwork is set if a handover holds the tap.
 	FirstNetwork, NewNetwork string
+	// Since is set if the segment has no network. A handover after this revision would hold the tap.
+	Since uint64
 }
 
 // Folders are the places of the files that name NICs.
@@ -196,6 +200,7 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		}
 		nics = append(nics, nic)
 	}
+	d.pins.setHomes(nics)
 	d.holders = d.holders.markDuplicates(nics, hang != nil)
 	return append(nics, withoutTap...)
 }

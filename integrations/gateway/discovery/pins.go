@@ -23,6 +23,8 @@ type pin struct {
 	Network string `json:"network"`
 	// Attachment is the ID of the tap's attachment, if any. With a new attachment, the operator gives the tap to another NIC.
 	Attachment string `json:"attachment,omitempty"`
+	// IsLate is true if the tap had no network while another tap of its VM was already pinned.
+	IsLate bool `json:"late,omitempty"`
 }
 
 // pins has the index of the tap as its key.
@@ -58,7 +60,7 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 		delete(p, nic.Index)
 	}
 	if first := cmp.Or(nic.Network, place.FirstNetwork); p[nic.Index].Network == "" && first != "" && nic.State == Served {
-		p[nic.Index] = pin{first, attachment}
+		p[nic.Index] = pin{first, attachment, p[nic.Index].IsLate}
 	}
 	nic.PinnedNetwork = p[nic.Index].Network
 	switch {
@@ -66,6 +68,27 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 		nic.hold(place.NewNetwork, place.Problem)
 	case nic.State == Served && nic.Network != "" && nic.Network != nic.PinnedNetwork:
 		nic.hold(nic.Network, fmt.Sprintf("the tap was plugged into the network %s, but its bridge or VLAN now belongs to %s", nic.PinnedNetwork, nic.Network))
+	}
+}
+
+// setHomes gives a Home to each VM that has a late tap. The network that such a tap gets does not tell whose VM it is.
+func (p pins) setHomes(nics []NIC) {
+	first, homes := map[string]string{}, map[string]string{}
+	for _, nic := range nics {
+		if nic.VMKey != "" && !p[nic.Index].IsLate {
+			first[nic.VMKey] = cmp.Or(first[nic.VMKey], nic.PinnedNetwork)
+		}
+	}
+	for _, nic := range nics {
+		if first[nic.VMKey] != "" && nic.State == Ignored && nic.PinnedNetwork == "" {
+			p[nic.Index] = pin{IsLate: true}
+		}
+		if p[nic.Index].IsLate && nic.PinnedNetwork != "" {
+			homes[nic.VMKey] = first[nic.VMKey]
+		}
+	}
+	for i, nic := range nics {
+		nics[i].Home = homes[nic.VMKey]
 	}
 }
 
@@ -98,5 +121,5 @@ func (d *Discovery) CheckMove(t *topology.Topology, now time.Time, index int, ne
 // Repin pins a tap to another network. It takes effect at the next Find, and must not be called before the first.
 func (d *Discovery) Repin(index int, network string) {
 	d.pins = maps.Clone(d.pins)
-	d.pins[index] = pin{network, d.pins[index].Attachment}
+	d.pins[index] = pin{Network: network, Attachment: d.pins[index].Attachment}
 }

@@ -90,3 +90,21 @@ func TestCheckingAMoveChangesNothing(t *testing.T) {
 	}
 	m.expect(taps(tap(10, "vnet0", foreign), clone), "web unserved: handover", blocked)
 }
+
+func TestAVMHasAHomeOnceALateTapGetsANetwork(t *testing.T) {
+	m := newMachine(t)
+	const second = "02:54:00:00:00:13"
+	m.domain("web", os.Getpid(), bridged(mac, "vnet0"), bridged(second, "vnet1"))
+	home := func(links ...topology.Link) string {
+		bridges := []topology.Link{{Index: lan, Name: "br0", Kind: "bridge"}, {Index: blue, Name: "br1", Kind: "bridge"}}
+		return m.discovery.Find(topology.New(append(bridges, links...)), m.now)[1].Home
+	}
+	if got := home(tap(8, "vnet0", lan), tap(9, "vnet1", blue)); got != "" {
+		t.Errorf("a VM that starts in two networks has the home %q", got)
+	}
+	m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", foreign)), "web "+mac+"@lan", "web ignored")
+	m.restart()
+	if got := home(tap(10, "vnet0", lan), tap(11, "vnet1", blue)); got != "lan" {
+		t.Errorf("got the home %q", got)
+	}
+}

@@ -13,7 +13,11 @@ import (
 // A node reads at most this many NICs, and this many tags.
 const maxFacts = 64
 
-const proofHeader = gatewayPrefix + "Proof"
+const (
+	proofHeader = gatewayPrefix + "Proof"
+	macsHeader  = gatewayPrefix + "Macs"
+	homeHeader  = gatewayPrefix + "Home"
+)
 
 var profileName = regexp.MustCompile(`^[a-zA-Z\d][\w.-]{0,62}$`)
 
@@ -24,6 +28,10 @@ type Facts struct {
 	Tags []string
 	// The VM's fingerprint; see discovery.NIC.
 	Proof string
+	// The MAC addresses of the VM's NICs that are not served. One of them may be registered for a host.
+	OtherMACs []string
+	// See discovery.NIC.
+	Home string
 }
 
 // SetFacts replaces the facts for later requests.
@@ -36,6 +44,8 @@ func (r *request) setFacts(nic NIC, facts *Facts) (size int) {
 	for header, values := range map[string][]string{
 		nicsHeader:  mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.WithSegment() }), url.PathEscape),
 		proofHeader: {facts.Proof},
+		macsHeader:  facts.OtherMACs,
+		homeHeader:  {facts.Home},
 		tagsHeader:  slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) }),
 	} {
 		if text := strings.Join(firstN(values, maxFacts), ","); text != "" {

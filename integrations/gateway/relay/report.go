@@ -40,7 +40,9 @@ type Condition struct {
 type VM struct {
 	NIC
 	// See discovery.NIC. Tags are separated by commas.
-	Key, Proof, Tags, Drive string
+	Key, Proof, Tags, Drive, Home string
+	// See Facts. They are separated by commas.
+	OtherMACs string
 	// If false, the following fields are unknown.
 	HasSMBIOS         bool
 	Product, AssetTag string
@@ -54,6 +56,8 @@ type Unserved struct {
 	Tap, State, Reason string
 	// See discovery.NIC.
 	PinnedNetwork, NewNetwork string
+	// See discovery.Place.
+	Since uint64
 }
 
 // conditionReport tells the nodes about all VMs, including those that send no requests. Each probe or acknowledgement carries its
@@ -116,11 +120,13 @@ func (vm VM) row() object {
 			row["tags"] = vm.Tags
 		}
 	}
-	if vm.Segment != "" {
-		row["segment"] = vm.Segment
+	for member, text := range map[string]string{"segment": vm.Segment, "drive": vm.Drive, "home": vm.Home} {
+		if text != "" {
+			row[member] = text
+		}
 	}
-	if vm.Drive != "" {
-		row["drive"] = vm.Drive
+	if vm.OtherMACs != "" {
+		row["otherMacs"] = firstN(strings.Split(vm.OtherMACs, ","), maxFacts)
 	}
 	if vm.HasSMBIOS {
 		row["smbios"] = object{"product": truncateName(vm.Product), "assetTag": truncateName(vm.AssetTag), "noCloud": vm.NoCloud}
@@ -131,10 +137,13 @@ func (vm VM) row() object {
 func (u Unserved) row() object {
 	row := object{"tap": truncateName(u.Tap), "mac": truncateName(u.MAC), "network": truncateName(u.Network), "name": truncateName(u.VM),
 		"state": u.State, "reason": truncateReason(u.Reason)}
-	for member, text := range map[string]string{"segment": u.Segment, "pinnedNetwork": u.PinnedNetwork, "newNetwork": u.NewNetwork} {
+	for member, text := range map[string]string{"segment": u.Segment, "pinnedNetwork": u.PinnedNetwork, "newNetwork": u.NewNetwork, "uuid": u.UUID} {
 		if text != "" {
 			row[member] = truncateName(text)
 		}
+	}
+	if u.State == "ignored" {
+		row["since"] = u.Since
 	}
 	return row
 }

@@ -34,16 +34,16 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 			return is
 		})
 	}
-	vms := []VM{{NIC: NIC{web.MAC, "lan", strings.Repeat("x", 200), uuid, ""}, HasSMBIOS: true, Product: "OpenStack Nova"}, {NIC: web}}
+	vms := []VM{{NIC: NIC{web.MAC, "lan", strings.Repeat("x", 200), uuid, ""}, HasSMBIOS: true, Product: "OpenStack Nova"}, {NIC: web, Home: "red", OtherMACs: "a,b"}}
 	condition := Condition{Release: "0.7.0", HasGuard: true, Warnings: []string{strings.Repeat("w", 600)}, VMs: vms,
-		Unserved: []Unserved{{NIC{MAC: web.MAC}, "tap1", "ignored", "on no bridge", "red", ""}}}
+		Unserved: []Unserved{{NIC{MAC: web.MAC}, "tap1", "ignored", "on no bridge", "red", "", 7}}}
 	start := fmt.Sprintf(`{"assignment":{"cluster":"","revision":0},"authorities":["%x"],`, sha256.Sum256(n.TLS.Certificates[0].Certificate[0]))
 	r.SetCondition(condition)
 	run(t, r)
 	untilReported(start + `"guard":true,"otherClusters":[],"release":"0.7.0","run":"` + r.runID + `","unreachable":[],` +
-		`"unserved":[{"mac":"52:54:00:00:00:13","name":"","network":"","pinnedNetwork":"red","reason":"on no bridge","state":"ignored","tap":"tap1"}],` +
+		`"unserved":[{"mac":"52:54:00:00:00:13","name":"","network":"","pinnedNetwork":"red","reason":"on no bridge","since":7,"state":"ignored","tap":"tap1"}],` +
 		`"vms":[{"name":"` + strings.Repeat("x", maxNameBytes) + `","nic":"52:54:00:00:00:13@lan",` +
-		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}],` +
+		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"home":"red","name":"web-3","nic":"52:54:00:00:00:13@lan","otherMacs":["a","b"],"uuid":""}],` +
 		`"warnings":["` + strings.Repeat("w", maxReasonBytes) + `"]}`)
 	untilProbed()
 	sent := len(n.requests())

@@ -30,11 +30,7 @@ export {
   type RecordRow,
   type RegistryView,
 } from './apply/hosts/registry-view.ts';
-export {
-  crossesTenants,
-  findRegisteredForOtherTenant,
-  tenantOfNetwork,
-} from './apply/hosts/tenant-boundary.ts';
+export { tenantOfNetwork } from './apply/hosts/tenant-boundary.ts';
 export { dataPathOfCondition } from './apply/preconditions.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export { redatedKeys } from './apply/settings/key-dates.ts';

@@ -169,7 +169,7 @@ export interface GatewayStatusList {
   readonly gateways: readonly GatewayStatus[];
   /** The members that have not reported from which gateways they receive heartbeats. */
   readonly unresponsive: readonly UnresponsiveNode[];
-  /** Absent if no network enrolls VMs, and up to release 0.7.0. */
+  /** Absent if no network enrolls or refuses VMs, and up to release 0.7.0. */
   readonly enrollment?: readonly NetworkEnrollment[];
   /** The newest revision of assignments that the node knows. Absent before the first. */
   readonly revision?: number;

@@ -3,7 +3,7 @@ import { adviceInText } from './older-nodes.ts';
 // Nodes pass on why a VM is not enrolled as a code with facts. This file words it, for nodes and tools alike. The words are
 // for operators, never for guests: they mention other hosts.
 
-/** Why a VM has got no host in a network that enrolls. docs/operations/enrollment.md#refusals lists the facts of each cause. */
+/** Why a VM has got no host in its network. docs/operations/enrollment.md#refusals lists the facts of each cause. */
 export interface NotEnrolled<Cause extends string = string> {
   /** A code that never changes. Later releases may add codes. */
   readonly cause: Cause;
@@ -53,6 +53,14 @@ const WORDS = {
   otherTenant: ({ nic, host }) => [
     `the VM's MAC address is registered as ${nic} for the host ${host}, which belongs to another tenant`,
     "if the VM belongs to that host, connect the VM to a network of the host's tenant, then stop and start the VM. If the VM is unrelated, change its MAC address. For other cases, see docs/operations/enrollment.md#the-tenant-boundary",
+  ],
+  vmMoved: ({ nic, host }) => [
+    `a MAC address of the VM is registered for the host ${host}, which does not have this NIC`,
+    `if this is the host's own VM, run metadctl host bind ${hostArgument(host ?? '')} ${nic}. If the VM is unrelated, change its MAC address`,
+  ],
+  leftBehind: () => [
+    'the VM has no host, and was already running in a network of another tenant',
+    "move the VM to a network of its own tenant, then stop and start the VM. To hand the VM over to this network's tenant instead, run metadctl host enroll NIC",
   ],
   noUuid: () => [
     'the gateway reports no UUID for the VM',

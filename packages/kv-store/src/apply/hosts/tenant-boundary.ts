@@ -2,6 +2,8 @@ import { type HostRecord, networkNameOf } from '../../commands/registry.ts';
 import type { RegistryView } from './registry-view.ts';
 
 // A VM that has a host of one tenant must not be enrolled for another tenant, whichever network its gateway reports.
+// Nodes apply a stricter rule before they propose an enrollment: see metad-api's tenant-rule.ts. This check must not change,
+// because old logs are replayed.
 
 /**
  * Returns the tenant of a network, or else the tenant of the profiles that the network gives to each new host. Empty if
@@ -17,12 +19,7 @@ function tenantOfProfiles(registry: RegistryView, profiles: readonly string[] = 
 }
 
 /** Whether a host with an address in the network `home` belongs to one tenant, and `network` to another. */
-export function crossesTenants(
-  registry: RegistryView,
-  host: HostRecord,
-  home: string,
-  network: string,
-): boolean {
+function crossesTenants(registry: RegistryView, host: HostRecord, home: string, network: string): boolean {
   const ofHost = host.tenant || tenantOfNetwork(registry, home) || tenantOfProfiles(registry, host.profiles);
   const ofNetwork = tenantOfNetwork(registry, network);
   return ofHost !== '' && ofNetwork !== '' && ofHost !== ofNetwork;

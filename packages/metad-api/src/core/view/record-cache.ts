@@ -17,6 +17,8 @@ interface CacheOptions<V> {
    * keys of this cache.
    */
   readonly changedBy: readonly Change['type'][];
+  /** Whether a change can affect entries that it does not list. */
+  readonly isClearedBy?: (change: Change) => boolean;
   readonly load: (view: StateView, name: string) => V;
 }
 
@@ -41,7 +43,7 @@ export class RecordCache<V> {
     this.#entries = new SecondChanceCache(options.maxEntries);
     options.feed.listen((changes) => {
       for (const change of changes) {
-        if (change.type === 'reset') this.#entries.clear();
+        if (change.type === 'reset' || options.isClearedBy?.(change)) this.#entries.clear();
         else if (change.type !== 'data' && options.changedBy.includes(change.type))
           for (const name of change.hosts) this.#invalidate(name);
       }

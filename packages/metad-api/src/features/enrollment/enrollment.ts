@@ -1,19 +1,15 @@
 import type { StateView, Version } from '@metad/kv-store';
 import {
-  crossesTenants,
   type EnrolledCounts,
   type EnrollHost,
   findEnrollmentObstacle,
-  findRegisteredForOtherTenant,
-  hostsWithUuid,
   lowerAscii,
   MAX_HOST_PROFILES,
   networkNameOf,
   REATTACH_LEVEL,
-  type VmFacts,
 } from '@metad/kv-store/internal';
-import { unreachable } from '@metad/raft-core';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import { findHostOfVm, isForeign, type KnownVm, onlyVmOf, tenantOfVm } from './tenant-rule.ts';
 
 // Enrollment gives a VM a host when it first requests boot files. This file says which VM an enrolled host serves, and
 // why a VM is not enrolled.
@@ -23,7 +19,7 @@ export interface Holder {
   readonly host: string;
   /** The version that gave it the NIC. */
   readonly since: Version;
-  /** The only VM that an enrolled host serves. Undefined for other hosts. */
+  /** The only VM that the host serves, or undefined if it serves any: see `onlyVmOf`. */
   readonly uuid: string | undefined;
 }
 
@@ -32,10 +28,11 @@ export function readHolder(view: StateView, nic: string): Holder | null {
   const binding = registry.binding(nic);
   if (binding === undefined) return null;
   const { host, since } = binding;
-  return { host, since, uuid: registry.host(host)?.enrolled?.uuid };
+  const record = registry.host(host);
+  return { host, since, uuid: record && onlyVmOf(view, nic, record) };
 }
 
-/** Whether a VM with this UUID has the MAC address of an enrolled host, but is not that host's VM. */
+/** Whether a VM with this UUID has the MAC address of a host, but is not that host's VM. */
 export function isOtherVm(
   holder: Pick<Holder, 'uuid'> | null | undefined,
   uuid: string | undefined,
@@ -43,38 +40,44 @@ export function isOtherVm(
   return holder?.uuid !== undefined && holder.uuid !== uuid;
 }
 
+/** Whether any NIC of a running VM gets metadata. */
+export function isServed(view: StateView, { nics, uuid }: Pick<KnownVm, 'nics' | 'uuid'>): boolean {
+  return nics.some((nic) => {
+    const holder = readHolder(view, nic);
+    return holder ? !isOtherVm(holder, uuid) : view.registry().row('unnamed', nic) !== undefined;
+  });
+}
+
 /**
- * Returns why the NIC `nic` of a VM gets no host. Returns null if it has its host, if it can be enrolled, or if its network
- * enrolls nothing.
+ * Returns why the NIC `nic` of a VM gets no host. Returns null if it has its host, or if it can be enrolled. In a network
+ * that enrolls nothing, it also returns null unless the VM has a host elsewhere.
  */
 export function explainNotEnrolled(
   view: StateView,
   nic: string,
-  vm: Omit<VmFacts, 'network'>,
+  vm: KnownVm,
   counts?: EnrolledCounts,
 ): EnrollmentRefusal | null {
+  const [registry, network] = [view.registry(), networkNameOf(nic)];
   const holder = readHolder(view, nic);
   if (holder !== null) {
     if (!isOtherVm(holder, vm.uuid)) return null;
+    if (!registry.host(holder.host)?.enrolled) return { cause: 'otherTenant', host: holder.host, nic };
     return { cause: vm.uuid === '' ? 'uuidLost' : 'macReused', host: holder.host };
   }
-  const network = networkNameOf(nic);
-  const obstacle = findEnrollmentObstacle(view.registry(), { ...vm, network }, counts);
+  const obstacle = findEnrollmentObstacle(registry, { ...vm, network }, counts);
+  if (obstacle?.cause === 'nicTaken') {
+    if (obstacle.host === '')
+      return obstacle.nic === nic ? null : { cause: 'nicHasGrant', nic: obstacle.nic };
+    return isOtherVm(readHolder(view, obstacle.nic), vm.uuid)
+      ? { cause: 'macReused', host: obstacle.host, nic: obstacle.nic }
+      : { cause: 'vmHasHost', host: obstacle.host, nic };
+  }
+  const ofHost = findHostOfVm(view, nic, vm);
+  if (ofHost !== null) return ofHost;
   switch (obstacle?.cause) {
     case undefined:
-    case 'off':
-      return null;
-    case 'nicTaken':
-      if (obstacle.host === '')
-        return obstacle.nic === nic ? null : { cause: 'nicHasGrant', nic: obstacle.nic };
-      return isOtherVm(readHolder(view, obstacle.nic), vm.uuid)
-        ? { cause: 'macReused', host: obstacle.host, nic: obstacle.nic }
-        : { cause: 'vmHasHost', host: obstacle.host, nic };
-    case 'uuidTaken':
-    case 'vmHasHost':
-      return { cause: obstacle.cause, host: obstacle.host, nic };
-    case 'otherTenant':
-      return obstacle;
+      return isForeign(view, tenantOfVm(view, vm), nic) ? { cause: 'leftBehind', nic } : null;
     case 'noUuid':
       return { cause: 'noUuid' };
     case 'tooManyProfiles':
@@ -82,32 +85,24 @@ export function explainNotEnrolled(
     case 'full':
       return { cause: 'networkFull', network, limit: obstacle.limit };
     default:
-      return unreachable(obstacle);
+      // The network enrolls nothing. `findHostOfVm` covers all other obstacles.
+      return null;
   }
-}
-
-/** For a NIC in a network without enrollment: finds a host of another tenant that may be the host of its VM. */
-export function explainOtherTenant(view: StateView, nic: string, uuid: string): EnrollmentRefusal | null {
-  const [registry, network] = [view.registry(), networkNameOf(nic)];
-  const registered = findRegisteredForOtherTenant(registry, network, [nic]);
-  if (registered) return { cause: 'otherTenant', ...registered };
-  const host = hostsWithUuid(registry, uuid).find((name) => {
-    const record = registry.host(name);
-    return record?.enrolled && crossesTenants(registry, record, record.enrolled.network, network);
-  });
-  return host === undefined ? null : { cause: 'uuidTaken', host, nic };
 }
 
 /** The command that enrolls a VM in the network of `nic`. */
 export function enrollCommand(
   view: StateView,
   nic: string,
-  { proof, ...vm }: Omit<EnrollHost, 'type' | 'network' | 'files'>,
+  { uuid, vm, nics, tags, proof }: Omit<EnrollHost, 'type' | 'network' | 'files'>,
 ): EnrollHost {
   return {
     type: 'enrollHost',
     network: networkNameOf(nic),
-    ...vm,
+    uuid,
+    vm,
+    nics,
+    tags,
     // With a file of its own, the host boots even while its profiles have none.
     files: [['meta-data', btoa('{}\n')]],
     ...(proof && view.featureLevel() >= REATTACH_LEVEL && { proof }),

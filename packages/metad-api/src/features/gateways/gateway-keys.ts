@@ -2,6 +2,7 @@ import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import { GATEWAY_FLAG_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 import type { AssignedNetwork } from '../../client/gateway-assignments.ts';
+import { TENANT_RECORDS } from '../enrollment/tenant-rule.ts';
 import { restoredAssignments } from './assignments.ts';
 
 // A gateway proves itself with a private key that only its hypervisor has. The state has the fingerprint of the public
@@ -121,5 +122,11 @@ export function restoredGatewayKeys(before: readonly Setting[]): Setting[] {
   const keys = under(GATEWAY_KEYS);
   return keys.length === 0
     ? []
-    : [...keys, ...under(REVOKED_KEYS), ...under(GATEWAY_FLAG_SETTING), ...restoredAssignments(before)];
+    : [
+        ...keys,
+        ...under(REVOKED_KEYS),
+        ...under(GATEWAY_FLAG_SETTING),
+        ...under(TENANT_RECORDS),
+        ...restoredAssignments(before),
+      ];
 }

@@ -17,6 +17,11 @@ export const VM_HEADER = 'x-metad-gateway-vm';
 export const UUID_HEADER = 'x-metad-gateway-uuid';
 /** The other NICs of the VM, as `MAC@NETWORK[=SEGMENT]`, separated by commas. */
 export const OTHER_NICS_HEADER = 'x-metad-gateway-nics';
+/** See `KnownVm.otherMacs`. They are separated by commas. */
+export const OTHER_MACS_HEADER = 'x-metad-gateway-macs';
+export const MAC = /^(?:[\da-f]{2}:){5}[\da-f]{2}$/;
+/** See `KnownVm.home`. */
+export const HOME_HEADER = 'x-metad-gateway-home';
 /** The tags of the VM, separated by commas. */
 export const TAGS_HEADER = 'x-metad-gateway-tags';
 /** See `EnrollHost.proof`. */

@@ -1,18 +1,22 @@
-import type { StateView, Version } from '@metad/kv-store';
-import { type EnrollHost, networkNameOf, PROFILE_NAME } from '@metad/kv-store/internal';
+import type { Change, StateView, Version } from '@metad/kv-store';
+import { networkNameOf, PROFILE_NAME } from '@metad/kv-store/internal';
 import type { Sender } from '../../core/http/api-request.ts';
-import { inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
+import { addressOf, inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { canonicalAddress } from '../../core/http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { type Feed, RecordCache } from '../../core/view/record-cache.ts';
 import { type Holder, readHolder } from '../enrollment/enrollment.ts';
+import type { KnownVm } from '../enrollment/tenant-rule.ts';
 import { Assignments, revisionIn } from './assignments.ts';
 import { accessOf, type GatewayAccess } from './gateway-access.ts';
 import { type GatewayKey, gatewayKeyAt, gatewayKeysIn, hasExpired, revokedKeyAt } from './gateway-keys.ts';
 import {
   GUEST_ADDRESS_HEADER,
+  HOME_HEADER,
+  MAC,
   MAX_VM_NAME_BYTES,
   NIC_HEADER,
+  OTHER_MACS_HEADER,
   OTHER_NICS_HEADER,
   PROOF,
   PROOF_HEADER,
@@ -78,7 +82,13 @@ export class Gateways {
 
   /** `now` returns the cluster's time. */
   constructor(feed: Feed, now: () => number, maxEntries: number) {
-    this.holders = new RecordCache({ feed, maxEntries, changedBy: ['owner'], load: readHolder });
+    this.holders = new RecordCache({
+      feed,
+      maxEntries,
+      changedBy: ['owner'],
+      isClearedBy: mayChangeTenants,
+      load: readHolder,
+    });
     this.#feed = feed;
     this.#now = now;
     this.#maxNics = maxEntries / 4;
@@ -157,18 +167,23 @@ export class Gateways {
   }
 
   /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could select a profile. */
-  describeVm(request: Sender, nic: string): Pick<EnrollHost, 'nics' | 'tags' | 'proof'> {
+  describeVm(request: Sender, nic: string): Omit<KnownVm, 'uuid'> {
     const key = this.#find(request.gatewayKey ?? '');
     const listed = (header: string) => request.header(header)?.split(',', MAX_ITEMS_PER_VM) ?? [];
+    const otherMacs = listed(OTHER_MACS_HEADER);
     const others = listed(OTHER_NICS_HEADER).flatMap((text) => {
       const [name = '', segment] = text.split('=', 2);
       const other = key && readNic(name, key, segment);
-      return other?.type === 'ok' ? other.value : [];
+      if (other?.type === 'ok') return other.value;
+      otherMacs.push(addressOf(name));
+      return [];
     });
     const proof = request.header(PROOF_HEADER) ?? '';
     return {
       nics: [...new Set([nic, ...others])],
       tags: listed(TAGS_HEADER).filter((tag) => PROFILE_NAME.test(tag)),
+      otherMacs: otherMacs.filter((mac) => MAC.test(mac)),
+      home: request.header(HOME_HEADER),
       ...(PROOF.test(proof) && { proof }),
     };
   }
@@ -189,6 +204,12 @@ export class Gateways {
     if (key !== null) this.#found.set(fingerprint, key);
     return key;
   }
+}
+
+/** A change of a profile lists no client, and a change of a setting, such as a `TenantRecord`, lists no path. */
+function mayChangeTenants(change: Change): boolean {
+  if (change.type === 'data') return change.paths.length === 0;
+  return change.type === 'network' || (change.type === 'owner' && change.hosts.length === 0);
 }
 
 function isRepeat(known: KnownNic, request: Sender, { name, reads }: GatewayAccess): boolean {

@@ -13,6 +13,8 @@ import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-wa
 import { mayJoinFiles, reviewJoins } from '../boot-files/checks/join-review.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { mayAffectNextVms, warningsOfNextVms } from '../enrollment/checks/next-vms.ts';
+import { reviewTenantChanges } from '../enrollment/checks/tenant-changes.ts';
+import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
 import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
@@ -26,9 +28,10 @@ const SHOWS_MORE =
 
 interface ReviewParts extends DeliveryParts {
   readonly isolationWarnings: IsolationWarnings;
+  readonly gatewayWatch: GatewayWatch;
 }
 
-/** Runs the checks of all features on a write before it is proposed. Only the first two checks can refuse the write. */
+/** Runs the checks of all features on a write before it is proposed. Only the first three checks can refuse the write. */
 export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Checked<ReviewedWrite>> {
   const { operations, identity, mayReadRules } = write;
   const { feed } = parts;
@@ -39,11 +42,18 @@ export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Pro
   if (hosts.type === 'problem') return hosts;
   const joins = operations.some(mayJoinFiles) ? await inTurns(reviewJoins(operations, feed)) : null;
   if (joins?.type === 'problem') return joins;
+  const tenants = await reviewTenantChanges(hosts.value.operations, parts);
+  if (tenants.type === 'problem') return tenants;
   const ofNextVms =
     mayReadRules && mayAffectNextVms(operations)
       ? await inTurns(warningsOfNextVms(operations, identity, parts))
       : [];
-  const warnings = [...ofNextVms, ...write.warnings, ...hosts.value.warnings];
+  const warnings = [
+    ...(mayReadRules ? tenants.value.warnings : []),
+    ...ofNextVms,
+    ...write.warnings,
+    ...hosts.value.warnings,
+  ];
   const bootChanges = operations.some(mayChangeBoot)
     ? feed.read((view) => findBootChanges(view, operations))
     : [];
@@ -51,7 +61,7 @@ export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Pro
     ? feed.read((view) => findNewTenants(view, operations))
     : new Map();
   return ok({
-    operations: hosts.value.operations,
+    operations: tenants.value.operations,
     review: (access) => collectWarnings({ ...write, access, warnings, bootChanges, newTenants }, parts),
   });
 }

@@ -14,12 +14,7 @@ import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/ro
 import { sorted } from '../../../core/sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
-import {
-  explainNotEnrolled,
-  explainOtherTenant,
-  isOtherVm,
-  readHolder,
-} from '../../enrollment/enrollment.ts';
+import { explainNotEnrolled, isOtherVm, readHolder } from '../../enrollment/enrollment.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
@@ -229,7 +224,7 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
 
 /**
  * Keeps tools from suggesting `host add`. A VM that could be enrolled would not get the network's profiles and tenant that
- * way, and a VM of another tenant would change its tenant.
+ * way, and a VM that has a host would get a second one.
  */
 function hintToEnroll(
   view: StateView,
@@ -237,10 +232,9 @@ function hintToEnroll(
 ): Partial<GuestRequest> {
   if (!place?.uuid || notEnrolled || canonicalClient(nic) !== nic) return {};
   if (isRegistered(view, nic)) return {};
-  const refusal = readNetwork(view, networkNameOf(nic))?.enroll
-    ? (explainNotEnrolled(view, nic, { uuid: place.uuid, nics: [nic], tags: [] }) ??
-      ({ cause: 'notAsked', nic } as const))
-    : explainOtherTenant(view, nic, place.uuid);
+  const refusal =
+    explainNotEnrolled(view, nic, { uuid: place.uuid, nics: [nic], tags: [] }) ??
+    (readNetwork(view, networkNameOf(nic))?.enroll && ({ cause: 'notAsked', nic } as const));
   return refusal ? { notEnrolled: refusal, reason: describeRefusal(refusal) } : {};
 }
 

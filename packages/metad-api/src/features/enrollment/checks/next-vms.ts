@@ -105,7 +105,7 @@ function tokenWarning(network: string): string {
   );
 }
 
-function editsOf(view: StateView, operation: Operations[number]): Edit[] {
+export function editsOf(view: StateView, operation: Operations[number]): Edit[] {
   if (operation.type === 'undo') {
     const { version } = operation;
     const entry = view.history({ before: version, limit: 1 }).find((one) => one.version === version);
@@ -172,13 +172,13 @@ function readProfile(
 function* checkHosts(
   view: StateView,
   name: string,
-  { enroll, enrollLimit, tenant = '' }: Network,
+  { enroll, enrollLimit, tenant }: Network,
   added: number,
 ): Iterable<string> {
   const [hosts, limit] = [countEnrolled(view, name), enrollLimit ?? DEFAULT_ENROLL_LIMIT];
   if (enroll?.length && hosts + added >= limit)
     yield `the network ${quote(name)} has reached its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune to remove the hosts of deleted VMs, or raise the limit with metadctl network set ${name} --enroll-limit N`;
-  if (hosts > 0 && tenant !== (readNetwork(view, name)?.tenant ?? ''))
+  if (hosts > 0 && !tenant && readNetwork(view, name)?.tenant)
     yield `the hosts that are already enrolled in ${quote(name)} keep their tenant; change it with metadctl host edit HOST... --tenant NAME`;
 }
 

@@ -19,6 +19,7 @@ import { REASON_HEADER } from '../../gateways/gateway-protocol.ts';
 import type { Gateways } from '../../gateways/gateways.ts';
 import type { Networks } from '../../networks/networks.ts';
 import { enrollCommand, explainNotEnrolled } from '../enrollment.ts';
+import type { KnownVm } from '../tenant-rule.ts';
 
 /** At one node, a gateway may enroll this many VMs at once, and then one per interval. */
 export const ENROLLMENT_RATE = { burst: 250, intervalMs: 1000 };
@@ -67,7 +68,7 @@ export class Enroller {
     const { client, via } = caller;
     if (via !== 'gateway' || client === null) return null;
     if (this.#needsHost(caller)) return this.#enroll(response, client);
-    if (caller.refusal) this.#explain(response, client, this.#commandFor(response, client, caller));
+    if (caller.refusal) this.#explain(response, client, this.#describe(response, client, caller));
     return null;
   }
 
@@ -78,7 +79,7 @@ export class Enroller {
   }
 
   async #enroll(response: PendingResponse, nic: string): Promise<Problem | null> {
-    const { replica, freshness, barriers, callers } = this.#parts;
+    const { replica, feed, freshness, barriers, callers } = this.#parts;
     const { request, path } = response;
     const refuse = (reason: EnrollmentRefusal, problem = TRY_AGAIN): Problem => {
       noteReason(response, reason);
@@ -93,42 +94,49 @@ export class Enroller {
       // The key of the gateway may have been revoked meanwhile.
       const caller = callers.identify(request);
       if (caller.client === null) return null;
-      const command = this.#commandFor(response, nic, caller);
-      if (this.#explain(response, nic, command) || !isBoot || !this.#needsHost(caller)) return null;
+      const vm = this.#describe(response, nic, caller);
+      if (this.#explain(response, nic, vm) || !isBoot || !this.#needsHost(caller)) return null;
       if (isInvited(replica.status())) return refuse(NEEDS_VOTER);
       if (writes === MAX_WRITES) return refuse(failure);
       const gateway = caller.gateway ?? '';
-      if (writes === 0 && !this.#writes.has(command.uuid) && !this.#rate.allows(gateway))
+      if (writes === 0 && !this.#writes.has(vm.uuid) && !this.#rate.allows(gateway))
         return refuse(TOO_FAST, WAIT);
-      const outcome = await this.#write(command, gateway);
+      const outcome = await this.#write(
+        feed.read((view) => enrollCommand(view, nic, vm)),
+        gateway,
+      );
       if ('message' in outcome) failure = { cause: 'writeFailed', message: outcome.message };
       else if (!this.#needsHost(callers.identify(request))) return null;
     }
   }
 
   #write(command: EnrollHost, gateway: string): ReturnType<Replica['propose']> {
-    const { uuid } = command;
+    const { uuid, network } = command;
+    // The network must not pass to another tenant between the checks and the write.
+    const { version } = this.#parts.feed;
+    const preconditions = [
+      { type: 'unchangedSince', tree: 'network', path: `/${network}`, version },
+    ] as const;
     const write =
       this.#writes.get(uuid) ??
       this.#parts.replica
-        .propose(writeOf([command], { author: `the gateway ${gateway}` }))
+        .propose(writeOf([command], { author: `the gateway ${gateway}`, preconditions }))
         .finally(() => this.#writes.delete(uuid));
     this.#writes.set(uuid, write);
     return write;
   }
 
   /** Returns whether something keeps the VM from a host. */
-  #explain(response: PendingResponse, nic: string, command: EnrollHost): boolean {
+  #explain(response: PendingResponse, nic: string, vm: KnownVm): boolean {
     noteReason(
       response,
-      this.#parts.feed.read((view) => explainNotEnrolled(view, nic, command)),
+      this.#parts.feed.read((view) => explainNotEnrolled(view, nic, vm)),
     );
     return response.notEnrolled !== null;
   }
 
-  #commandFor({ request }: PendingResponse, nic: string, { vm = '', uuid = '' }: Caller): EnrollHost {
-    const facts = { uuid, vm, ...this.#parts.gateways.describeVm(request, nic) };
-    return this.#parts.feed.read((view) => enrollCommand(view, nic, facts));
+  #describe({ request }: PendingResponse, nic: string, { vm = '', uuid = '' }: Caller) {
+    return { uuid, vm, ...this.#parts.gateways.describeVm(request, nic) };
   }
 }
 

@@ -58,7 +58,9 @@ function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<En
   if (others.some((one) => one.uuid !== uuid))
     return conflict(`several VMs have the NIC ${nic}; give each VM its own MAC address, and try again`);
   const refusal = refusalOf(view, nic, vm, vms);
-  if (refusal !== null) return conflict(`${refusal.problem}; ${refusal.remedy}`);
+  // This request is the explicit action that hands a VM without a host over to the network's tenant.
+  if (refusal !== null && refusal.cause !== 'leftBehind')
+    return conflict(`${refusal.problem}; ${refusal.remedy}`);
   if (tags === undefined)
     return conflict(
       "the gateway does not report the VM's tags; run curl http://169.254.169.254/nocloud/meta-data in the VM, which enrolls it",

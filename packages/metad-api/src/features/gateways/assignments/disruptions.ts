@@ -45,12 +45,12 @@ export function disruptionsOfAssignment(
         (accepting.has(name) ? lostInRestore(report) : []).map((one) => [segmentId(one), one]),
       );
       for (const one of dropped.values()) lost.set(specOf(one), one);
-      for (const { vm, id, network } of tapsOf(report)) {
+      for (const { vm, id, network, since = before.revision } of tapsOf(report)) {
         const [old, next] = [dropped.get(id) ?? on(before, id), on(draft, id)];
         if (old?.network === next?.network) continue;
         // A handover holds even the taps of the new network, unless it repeats a handover that a restore has lost.
         const isRepeated = network && report.body.assignment?.waiting?.length;
-        const isHeld = next?.handover === draft.revision && !isRepeated;
+        const isHeld = (next?.handover ?? 0) > since && !isRepeated;
         if (isHeld || (network && network !== next?.network)) unserved.push(`${quote(vm)} on ${name}`);
       }
     }
@@ -65,11 +65,17 @@ export function disruptionsOfAssignment(
 /** Returns the NICs that an assignment can affect, each with the id of its segment, and with its network if it has had one. */
 function tapsOf({ body: { vms, unserved } }: GatewayReport) {
   return [
-    ...vms.map(({ name, nic, segment }) => ({ vm: name || nic, network: networkNameOf(nic), segment })),
+    ...vms.map(({ name, nic, segment }) => ({
+      vm: name || nic,
+      network: networkNameOf(nic),
+      segment,
+      since: undefined,
+    })),
     ...unserved.map((one) => ({
       vm: one.name || one.mac,
       network: (one.state === 'unserved' && one.network) || one.pinnedNetwork,
       segment: one.segment,
+      since: one.since,
     })),
   ].flatMap(({ segment, ...tap }) => {
     const [bridge, vlan] = segment?.replace(/@.*/, '').split(':') ?? [];

@@ -99,7 +99,7 @@ const ENROLLMENT = z.object({
 const LIST = z.object({
   gateways: z.array(z.object(STATUS)),
   unresponsive: UNRESPONSIVE_NODES,
-  enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll VMs, if there are any'),
+  enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll or refuse VMs, if any'),
   revision: z.int().optional().describe('The newest revision of assignments that this node knows'),
   cluster: z.string().optional().describe('The id of the cluster to which `revision` belongs'),
 } satisfies ShapeOf<GatewayStatusList>);

@@ -112,7 +112,7 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
       return [
         `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of the tenant ${quote(ofVm)}. The VM has ${uuidAndNicsOf(vm)}`,
         diagnosis.isOwn
-          ? "move the VM back to its tenant's network. To hand the VM over to the new tenant instead, delete the host and its data with metadctl host remove HOST"
+          ? "move the VM back to its tenant's network. To hand the VM over to the new tenant instead, delete the host and its data with metadctl host remove HOST --data"
           : "if this is the host's own VM, move the VM back to a network of the host's tenant. Otherwise give the VM a new UUID and a new MAC address",
       ];
     case 'otherNic':

@@ -5,9 +5,12 @@ import {
   isMacClient,
   lowerAscii,
   networkNameOf,
+  tenantOfNetwork,
 } from '@metad/kv-store/internal';
 import type { HostCondition } from '../../../client/delivery-vms.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
+import { isServed } from '../../enrollment/enrollment.ts';
+import { tenantOfHost } from '../../enrollment/tenant-rule.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import { type Diagnosis, describeCondition } from './condition-messages.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
@@ -94,7 +97,7 @@ function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLoo
     const hasNic = isRunning(vm)
       ? vm.nics.some((nic) => addresses.includes(nic))
       : hasMac || vm.macs.length === 0;
-    const fits = hasNic && (hasUuid || enrolled === undefined);
+    const fits = hasNic && (enrolled ? hasUuid : isServed(view, vm));
     if (enrolled === undefined && !(isRunning(vm) && (hasNic || hasUuid))) return [];
     return hasUuid || hasFingerprint || fits || !fitsOtherHost(view, name, vm)
       ? { vm, hasUuid, hasMac, hasFingerprint, fits }
@@ -129,12 +132,6 @@ function isDefinitionOf(running: SeenVm, { nics, name, uuid, macs }: SeenVm): bo
   );
 }
 
-/** A host that was enrolled before its network got a tenant has none, but its data may well have one. */
-function tenantOf(view: StateView, { tenant, enrolled, profiles = [] }: HostRecord): string {
-  const ofProfiles = () => profiles.map((one) => view.registry().profile(one)?.tenant).find(Boolean);
-  return tenant || (enrolled && readNetwork(view, enrolled.network)?.tenant) || ofProfiles() || '';
-}
-
 /** Networks may use the same MAC addresses. So a VM that has a host of its own raises no doubt about another. */
 function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): boolean {
   const registry = view.registry();
@@ -149,12 +146,13 @@ function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): 
 /** Returns the tenant of a NIC's network. One of the host's own networks defaults to the host's tenant. */
 function tenantOfNic(view: StateView, host: HostRecord, hostTenant: string, nic: string): string {
   const network = networkNameOf(nic);
-  return readNetwork(view, network)?.tenant ?? (host.networks.includes(network) ? hostTenant : '');
+  if (host.networks.includes(network)) return readNetwork(view, network)?.tenant ?? hostTenant;
+  return tenantOfNetwork(view.registry(), network);
 }
 
 /** The host serves this VM. Finds what has changed nevertheless: the VM's UUID, its set of NICs, or its name. */
 function diagnoseServed(view: StateView, host: HostRecord, vm: SeenVm): Diagnosis {
-  const [registry, tenant, { enrolled }] = [view.registry(), tenantOf(view, host), host];
+  const [registry, tenant, { enrolled }] = [view.registry(), tenantOfHost(view, host), host];
   if (enrolled && vm.uuid !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
   const unbound = vm.nics
     .filter((nic) => !host.addresses.includes(nic) && readNetwork(view, networkNameOf(nic))?.enroll)
@@ -175,9 +173,10 @@ function diagnoseServed(view: StateView, host: HostRecord, vm: SeenVm): Diagnosi
 function diagnoseUnserved(view: StateView, name: string, host: HostRecord, match: Match): Diagnosis {
   const { vm, hasUuid, hasFingerprint } = match;
   if (vm.uuid === '') return { code: 'noUuid' };
-  const [registry, tenant] = [view.registry(), tenantOf(view, host)];
+  const [registry, tenant] = [view.registry(), tenantOfHost(view, host)];
   const nics = vm.nics.filter(
-    (nic) => host.addresses.includes(nic) || tenantOfNic(view, host, tenant, nic) === tenant,
+    (nic) =>
+      (host.enrolled && host.addresses.includes(nic)) || tenantOfNic(view, host, tenant, nic) === tenant,
   );
   const foreign = vm.nics.map((nic) => tenantOfNic(view, host, tenant, nic)).find((one) => one !== '');
   if (nics.length === 0 && tenant !== '' && foreign)

@@ -40,8 +40,12 @@ export function detailsOf(endpoints: readonly GatewayEndpoint[], view: StateView
     ...servedNics(served, view, vms, counts).map((nic) =>
       accepted.has(digest) ? nic : { ...nic, reason: "the gateway's key is revoked or has expired" },
     ),
-    ...body.unserved.map(({ name: vm, segment: _, pinnedNetwork: _pinned, newNetwork: _new, ...nic }) => ({
-      ...nic,
+    ...body.unserved.map(({ tap, mac, network, state, reason, name: vm }) => ({
+      tap,
+      mac,
+      network,
+      state,
+      reason,
       vm,
       uuid: '',
       host: null,

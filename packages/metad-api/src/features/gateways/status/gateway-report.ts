@@ -4,7 +4,7 @@ import { MAX_SEGMENTS } from '../../../client/gateway-assignments.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { parseWithSchema } from '../../delivery/peer-queries/parse-json.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
-import { MAX_VM_NAME_BYTES, PROOF, UUID } from '../gateway-protocol.ts';
+import { MAC, MAX_VM_NAME_BYTES, PROOF, UUID } from '../gateway-protocol.ts';
 import { MAX_ITEMS_PER_VM, readNic } from '../gateways.ts';
 
 // Parses the report that a gateway, the metadata proxy on a hypervisor, sends to the nodes: its VMs' NICs, and its
@@ -34,7 +34,7 @@ export const LISTED_VM = z.object({
   name: TEXT,
   proof: PROOF_OR_NONE,
   uuids: listOf(z.string().regex(UUID), MAX_ITEMS_PER_VM),
-  macs: listOf(z.string().regex(/^(?:[\da-f]{2}:){5}[\da-f]{2}$/), MAX_ITEMS_PER_VM),
+  macs: listOf(z.string().regex(MAC), MAX_ITEMS_PER_VM),
   /** A domain of libvirt that has run without a definition. */
   transient: z.boolean(),
 });
@@ -52,6 +52,9 @@ const SERVED_NIC = z.object({
   proof: PROOF_OR_NONE.optional(),
   /** Separated by commas. Absent if they are too long. */
   tags: REASON.optional(),
+  /** See `KnownVm`. */
+  otherMacs: listOf(z.string().regex(MAC), MAX_ITEMS_PER_VM).optional(),
+  home: TEXT.optional(),
   /** `noCloud`: the serial number or a kernel option selects that data source. Absent if the hypervisor's files don't tell. */
   smbios: z.object({ product: TEXT, assetTag: TEXT, noCloud: z.boolean() }).optional(),
   /** A later gateway may know more states. */
@@ -71,6 +74,9 @@ const UNSERVED_NIC = z.object({
   pinnedNetwork: TEXT.optional(),
   /** Present if the tap is held: the network that its segment has now. */
   newNetwork: TEXT.optional(),
+  /** For a tap without a network: the gateway's revision when the tap appeared. Like `uuid`, it is absent up to release 0.9.0. */
+  since: z.int().min(0).optional(),
+  uuid: z.string().regex(UUID).optional(),
 });
 export type UnservedNic = Readonly<z.output<typeof UNSERVED_NIC>>;
 
@@ -145,6 +151,7 @@ export function readReport(text: string, digest: string, key: GatewayAccess): Ch
         state: 'unserved',
         reason,
         segment: vm.segment,
+        uuid: vm.uuid || undefined,
       });
       const warning = vm.segment && key.managedBridges ? UNASSIGNED_NICS : FORBIDDEN_NICS;
       if (!body.warnings.includes(warning))

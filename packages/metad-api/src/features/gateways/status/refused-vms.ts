@@ -4,14 +4,14 @@ import type { NetworkEnrollment } from '../../../client/managed-gateways.ts';
 import { enrollmentAdvice } from '../../../client/not-enrolled.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
-import { explainNotEnrolled, isOtherVm, readHolder } from '../../enrollment/enrollment.ts';
-import type { Networks } from '../../networks/networks.ts';
+import { explainNotEnrolled, isServed } from '../../enrollment/enrollment.ts';
+import { type Networks, readNetwork } from '../../networks/networks.ts';
 import { conditionOf } from './conditions.ts';
 import type { GatewayContacts } from './gateway-contacts.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
 
-// Finds the running VMs that can't get a host. It uses the gateways' reports, because such a VM may be offline, and never
-// send a request.
+// Finds the running VMs that a gateway serves, but that get no metadata from the nodes. It uses the gateways' reports,
+// because such a VM may be offline, and never send a request.
 
 const MAX_EXAMPLES = 3;
 const NEAR_LIMIT = 0.9;
@@ -23,23 +23,39 @@ export function refusalOf(
   vm: SeenVm,
   vms: VmLookup,
   counts?: EnrolledCounts,
-): { readonly problem: string; readonly remedy: string } | null {
-  const { uuid, nics, tags = [], proof } = vm;
-  const notEnrolled = explainNotEnrolled(view, nic, { uuid, nics: [nic, ...nics], tags, proof }, counts);
+): { readonly cause: string; readonly problem: string; readonly remedy: string } | null {
+  const { uuid, nics, tags = [] } = vm;
+  const notEnrolled = explainNotEnrolled(view, nic, { ...vm, nics: [nic, ...nics], tags }, counts);
   const advice = notEnrolled && enrollmentAdvice({ notEnrolled, reason: null });
   if (!advice) return null;
-  const { host: name = '' } = notEnrolled;
+  const { cause, host: name = '' } = notEnrolled;
   const host = view.registry().host(name);
   const condition = host && conditionOf(view, name, host, vms);
   const isReady = condition?.command && condition.vm?.uuid === uuid && condition.vm.nics.includes(nic);
-  return { problem: advice.problem, remedy: (isReady ? condition.remedy : advice.remedy) ?? '' };
+  return { cause, problem: advice.problem, remedy: (isReady ? condition.remedy : advice.remedy) ?? '' };
 }
 
 export function countEnrolled(view: StateView, network: string): number {
   return view.registry().span('enrolled', { prefix: `${network}/`, limit: Number.MAX_SAFE_INTEGER }).count;
 }
 
-/** For health and the metrics. A VM is treated as refused only if none of its NICs has a host. */
+/**
+ * Returns null if the VM gets metadata on any NIC, or would get a host at its first request. Nothing shows that a VM
+ * needs metadata if it has no host anywhere, and none of its networks enrolls.
+ */
+function findRefusal(view: StateView, vm: SeenVm, vms: VmLookup, counts: EnrolledCounts) {
+  if (isServed(view, vm)) return null;
+  const refusals = [];
+  for (const nic of vm.nics) {
+    const refusal = refusalOf(view, nic, vm, vms, counts);
+    if (refusal !== null) refusals.push({ ...refusal, nic });
+    else if (readNetwork(view, networkNameOf(nic))?.enroll) return null;
+  }
+  // The remedy for a NIC in a network of the VM's own tenant is the most useful.
+  return refusals.find(({ cause }) => cause !== 'otherTenant') ?? refusals[0] ?? null;
+}
+
+/** For health and the metrics. It lists the networks that enroll, and any other network that has a refused VM. */
 export function* readEnrollment({
   feed,
   networks,
@@ -51,32 +67,30 @@ export function* readEnrollment({
 }): Steps<NetworkEnrollment[]> {
   const all = new Map<string, NetworkEnrollment>();
   const [meter, counts, seen] = [new StepMeter(), new Map<string, number>(), new Set<string>()];
-  for (const [network, { enrollLimit }] of networks.enrolling) {
+  const statusOf = (network: string): NetworkEnrollment => {
     const hosts = feed.read((view) => countEnrolled(view, network));
+    const { enroll, enrollLimit } = networks.get(network) ?? {};
     const limit = enrollLimit ?? DEFAULT_ENROLL_LIMIT;
-    const nearLimit = hosts >= NEAR_LIMIT * limit;
-    all.set(network, { network, hosts, limit, nearLimit, refused: 0, examples: [] });
-    if (meter.shouldYieldAfter(QUERY_COST + hosts)) yield;
+    const nearLimit = enroll !== undefined && hosts >= NEAR_LIMIT * limit;
+    return { network, hosts, limit, nearLimit, refused: 0, examples: [] };
+  };
+  for (const [network] of networks.enrolling) {
+    const status = statusOf(network);
+    all.set(network, status);
+    if (meter.shouldYieldAfter(QUERY_COST + status.hosts)) yield;
     if (!feed.isLive) return [];
   }
-  for (const vm of all.size === 0 ? [] : vms.all()) {
-    const nic = vm.nics.find((one) => all.has(networkNameOf(one)));
-    const status = nic && all.get(networkNameOf(nic));
-    if (meter.shouldYieldAfter(status ? 2 * QUERY_COST : 1)) yield;
+  for (const vm of vms.all()) {
+    if (meter.shouldYieldAfter(1 + 4 * QUERY_COST * vm.nics.length)) yield;
     if (!feed.isLive) return [];
-    if (!status || seen.has(nic)) continue;
-    const refusal = feed.read((view) => (isServed(view, vm) ? null : refusalOf(view, nic, vm, vms, counts)));
-    if (refusal === null) continue;
-    seen.add(nic);
-    const examples = [...status.examples, { vm: vm.name || nic, ...refusal }].slice(0, MAX_EXAMPLES);
+    const refusal = vm.nics.length > 0 && feed.read((view) => findRefusal(view, vm, vms, counts));
+    // During a migration, two gateways report the VM.
+    if (!refusal || seen.has(refusal.nic + vm.uuid)) continue;
+    const { nic, problem, remedy } = refusal;
+    seen.add(nic + vm.uuid);
+    const status = all.get(networkNameOf(nic)) ?? statusOf(networkNameOf(nic));
+    const examples = [...status.examples, { vm: vm.name || nic, problem, remedy }].slice(0, MAX_EXAMPLES);
     all.set(status.network, { ...status, refused: status.refused + 1, examples });
   }
   return [...all.values()].sort((a, b) => (a.network < b.network ? -1 : 1));
-}
-
-function isServed(view: StateView, { nics, uuid }: SeenVm): boolean {
-  return nics.some((nic) => {
-    const holder = readHolder(view, nic);
-    return holder ? !isOtherVm(holder, uuid) : view.registry().row('unnamed', nic) !== undefined;
-  });
 }

@@ -1,11 +1,12 @@
 import type { DriveState } from '../../../client/delivery-vms.ts';
 import { Groups } from '../../../core/compact-set.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
+import type { KnownVm } from '../../enrollment/tenant-rule.ts';
 import { MAX_ITEMS_PER_VM } from '../gateways.ts';
 import type { GatewayReport, ListedVm } from './gateway-report.ts';
 
 /** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
-export interface SeenVm extends Readonly<ListedVm> {
+export interface SeenVm extends Readonly<ListedVm>, Pick<KnownVm, 'otherMacs' | 'home'> {
   /** The gateway, and when it last confirmed its list. See `GatewayEndpoint`. */
   readonly source: { readonly name: string; readonly confirmedAt: number; readonly isUntrusted?: boolean };
   /** The present one of its `uuids`, or ''. */
@@ -34,10 +35,20 @@ function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): Seen
     key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
   );
   return [...groups.values()].map((rows) => {
-    const { name = '', uuid = '', key, proof = '', tags, drive } = rows[0]?.[1] ?? {};
+    const { name = '', uuid = '', key, proof = '', tags, drive, otherMacs, home } = rows[0]?.[1] ?? {};
     const nics = rows.slice(0, MAX_ITEMS_PER_VM).map(([nic]) => nic);
     const listed = { name, proof, uuids: uuid ? [uuid] : [], macs: nics.map(addressOf), transient: false };
-    return { ...listed, source, uuid, nics, key, drive, tags: tags?.split(',', MAX_ITEMS_PER_VM) };
+    return {
+      ...listed,
+      source,
+      uuid,
+      nics,
+      key,
+      drive,
+      otherMacs,
+      home,
+      tags: tags?.split(',', MAX_ITEMS_PER_VM),
+    };
   });
 }
 
