@@ -159,38 +159,8 @@ export class GatewayCluster {
     await this.send(hypervisor, hypervisor.nodes[0] ?? 1, { [NIC_HEADER]: nic }).ended;
   }
 
-  /** Begins a request. `answer` grows until it has ended. With null, the body comes from `push`. */
-  send({ key, address }: Hypervisor, node: number, headers: object, body: string | null = '') {
-    const answer: RelayedAnswer = { status: 0, headers: new Headers(), text: '' };
-    const stream = new Duplex({
-      read: () => undefined,
-      write(chunk, _, done) {
-        answer.text += chunk;
-        done();
-      },
-    });
-    if (body !== null) for (const chunk of [body, null]) stream.push(chunk);
-    const respond = ([, status, ...fields]: [string, number, ...string[]]) => {
-      answer.status = status;
-      for (let i = 0; i < fields.length; i += 2) answer.headers.append(fields[i] ?? '', fields[i + 1] ?? '');
-    };
-    const socket = Object.assign(new EventEmitter(), { remoteAddress: address });
-    const request = {
-      stream: Object.assign(stream, { respond }),
-      headers,
-      socket,
-      port: {},
-    } as unknown as GatewayStream;
-    markAsGateway(request.socket, key);
-    stream.once('finish', () => stream.destroy());
-    const ended = once(stream, 'close').then(() => answer);
-    this.apps(node).serveStream(request);
-    return {
-      answer,
-      ended,
-      push: (text: string | null) => stream.push(text),
-      leave: () => void stream.destroy(),
-    };
+  send(hypervisor: Hypervisor, node: number, headers: object, body: string | null = '') {
+    return sendAsGateway(this.apps(node), hypervisor, headers, body);
   }
 
   async list(at = 1): Promise<GatewayStatusList> {
@@ -215,4 +185,43 @@ export class GatewayCluster {
       ]),
     );
   }
+}
+
+/** Begins a request. `answer` grows until it has ended. With null, the body comes from `push`. */
+export function sendAsGateway(
+  apps: MetadApps,
+  { key, address }: Pick<Hypervisor, 'key' | 'address'>,
+  headers: object,
+  body: string | null = '',
+) {
+  const answer: RelayedAnswer = { status: 0, headers: new Headers(), text: '' };
+  const stream = new Duplex({
+    read: () => undefined,
+    write(chunk, _, done) {
+      answer.text += chunk;
+      done();
+    },
+  });
+  if (body !== null) for (const chunk of [body, null]) stream.push(chunk);
+  const respond = ([, status, ...fields]: [string, number, ...string[]]) => {
+    answer.status = status;
+    for (let i = 0; i < fields.length; i += 2) answer.headers.append(fields[i] ?? '', fields[i + 1] ?? '');
+  };
+  const socket = Object.assign(new EventEmitter(), { remoteAddress: address });
+  const request = {
+    stream: Object.assign(stream, { respond }),
+    headers,
+    socket,
+    port: {},
+  } as unknown as GatewayStream;
+  markAsGateway(request.socket, key);
+  stream.once('finish', () => stream.destroy());
+  const ended = once(stream, 'close').then(() => answer);
+  apps.serveStream(request);
+  return {
+    answer,
+    ended,
+    push: (text: string | null) => stream.push(text),
+    leave: () => void stream.destroy(),
+  };
 }

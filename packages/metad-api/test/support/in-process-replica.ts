@@ -56,7 +56,7 @@ export class InProcessReplica implements Replica {
   /** If set, proposals have this outcome and are not applied. */
   outcome: ProposeOutcome | null = null;
   readonly #directory = mkdtempSync(join(tmpdir(), 'metad-api-'));
-  readonly #file = join(this.#directory, 'state.db');
+  readonly file = join(this.#directory, 'state.db');
   readonly #machine: StateMachine;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
   /** Applied batches that are not published yet; null when batches are published at once. */
@@ -64,9 +64,9 @@ export class InProcessReplica implements Replica {
 
   /** `stored` is the state to start with, from `storedOnce`. */
   constructor(stored: Uint8Array = emptyState()) {
-    writeFileSync(this.#file, stored);
-    this.#machine = StateMachine.open(this.#file);
-    this.state = StateDatabase.open(this.#file);
+    writeFileSync(this.file, stored);
+    this.#machine = StateMachine.open(this.file);
+    this.state = StateDatabase.open(this.file);
   }
 
   get listenerCount(): number {
@@ -172,7 +172,7 @@ export class InProcessReplica implements Replica {
   /** The bytes of the state's file. */
   stored(): Uint8Array {
     this.#machine.moveLog();
-    return readFileSync(this.#file);
+    return readFileSync(this.file);
   }
 
   close(): void {
