@@ -7,6 +7,7 @@ import { inTurns, type Steps } from '../../../core/steps.ts';
 import type { GatewayContacts } from '../../gateways/status/gateway-contacts.ts';
 import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { formatList } from '../../gateways/status/gateway-problems.ts';
+import { runningVmsOf } from '../../gateways/status/vm-index.ts';
 import { parseNetwork } from '../../networks/networks.ts';
 import { isServed } from '../enrollment.ts';
 import {
@@ -128,7 +129,7 @@ function* findLeftBehind(
     const tenant = feed.read((view) => (isServed(view, vm) ? '' : tenantOfVm(view, vm) || from));
     yield;
     if (tenant === '' || tenant === to) continue;
-    found.vms.push(title);
+    if (found.vms.at(-1) !== title) found.vms.push(title);
     // The record of a host must stay, even if another VM has its MAC address.
     if (!found.records.has(recordNameOf(nic))) keep(nic, { tenant, uuid: vm.uuid });
   }
@@ -137,18 +138,16 @@ function* findLeftBehind(
 
 /** Includes the taps that are not served at the moment, and the last reports of silent gateways. */
 function runningIn(network: string, { endpoints }: GatewayContacts) {
-  return [...endpoints.values()].flat().flatMap(({ name: gateway, report }) => {
-    const unserved = (report?.body.unserved ?? [])
+  return [...endpoints.values()].flat().flatMap((source) => {
+    const { name: gateway, report } = source;
+    if (!report) return [];
+    const unserved = report.body.unserved
       .filter((one) => one.mac !== '' && (one.network || one.pinnedNetwork) === network)
-      .map(({ mac, name, uuid = '' }) => [inNetwork(mac, network), { name, uuid }] as const);
-    return [...unserved, ...(report?.served ?? [])]
-      .filter(([nic]) => networkNameOf(nic) === network)
-      .map(([nic, vm]) => ({
-        ...vm,
-        nic,
-        nics: [nic],
-        tags: [],
-        title: `${quote(vm.name || nic)} on ${gateway}`,
-      }));
+      .map(({ mac, name, uuid = '' }) => ({ name, uuid, nics: [inNetwork(mac, network)] }));
+    return [...unserved, ...runningVmsOf(source, report)].flatMap((vm) =>
+      vm.nics
+        .filter((nic) => networkNameOf(nic) === network)
+        .map((nic) => ({ ...vm, nic, tags: [], title: `${quote(vm.name || nic)} on ${gateway}` })),
+    );
   });
 }

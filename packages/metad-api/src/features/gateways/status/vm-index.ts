@@ -29,7 +29,7 @@ export function vmsWithNic(vms: VmLookup, nic: string): SeenVm[] {
   return vms.find([addressOf(nic)]).filter(({ nics }) => nics.includes(nic));
 }
 
-function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): SeenVm[] {
+export function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): SeenVm[] {
   // Without a key, the UUID and the name are close enough for an explanation.
   const groups = Map.groupBy(served, ([nic, { key, uuid, name }]) =>
     key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
