@@ -10802,6 +10802,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -10815,6 +10821,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -16049,6 +16071,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -16118,6 +16146,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -17238,6 +17282,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -17263,6 +17313,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -17432,6 +17498,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -17477,6 +17549,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -17565,6 +17653,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -17610,6 +17704,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -18483,6 +18593,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -18516,6 +18632,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -20186,6 +20318,12 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
       requestBody:
         required: true
         content:
@@ -20259,6 +20397,22 @@ paths:
               description: The version of the state that the request read or created, if any
               schema:
                 type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -20321,6 +20475,12 @@ paths:
           description: "The name of a backup place: a folder, or a prefix in a bucket"
           name: name
           in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
       responses:
         "200":
           description: Retired
@@ -20331,6 +20491,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -20459,6 +20635,12 @@ paths:
             default: application/json
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -20507,6 +20689,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -20630,6 +20828,12 @@ paths:
           in: path
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -20643,6 +20847,22 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:

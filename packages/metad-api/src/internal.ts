@@ -37,7 +37,7 @@ export { MAX_PARSED_BYTES, MAX_SENT_BYTES } from './core/http/transfers.ts';
 export { warningHeaders } from './core/http/warning-list.ts';
 export { WriteQueue } from './core/http/write-queue.ts';
 export { HEALTH, UP } from './core/manage/routes/node-routes.ts';
-export { WRITE_HEADERS } from './core/manage/write/write.ts';
+export { REPLAYED, requestKeyOf, WRITE_HEADERS } from './core/manage/write/write.ts';
 export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
 export { spacedBarriers } from './core/read/spaced-barriers.ts';
 export { clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';

@@ -15,7 +15,7 @@ export interface CallOptions {
 }
 
 /** One call of a client method: its request, its time limit, and how to read the responses of its attempts. */
-export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf' | 'guard'> {
+export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf' | 'guard' | 'isIdempotent'> {
   readonly outgoing: Outgoing;
   /** Only a write can have an unknown outcome. */
   readonly isWrite: boolean;
@@ -47,7 +47,7 @@ interface Failure {
 export async function call<T>(connection: Connection, plan: CallPlan<T>): Promise<T> {
   // A short call keeps most of its time for the other nodes.
   const patienceMs = Math.min(plan.isWrite ? WRITE_PATIENCE_MS : READ_PATIENCE_MS, plan.timeoutMs / 4);
-  const isIdempotent = !plan.isWrite || 'idempotency-key' in plan.outgoing.headers;
+  const { isIdempotent = !plan.isWrite || 'idempotency-key' in plan.outgoing.headers } = plan;
   const timed = { ...plan, deadlineMs: performance.now() + plan.timeoutMs, patienceMs, isIdempotent };
   const attempts = new Attempts(connection, timed);
   const classifyAttempt = (attempt: Attempt) => classify(attempt, plan);

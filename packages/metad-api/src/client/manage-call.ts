@@ -111,7 +111,7 @@ export interface WriteRequest {
 interface CallParts<T>
   extends Pick<
     CallPlan<T>,
-    'isWrite' | 'classify' | 'refusesAll' | 'choosesNode' | 'knowledgeOf' | 'isUnrepeatable'
+    'isWrite' | 'classify' | 'refusesAll' | 'choosesNode' | 'knowledgeOf' | 'isUnrepeatable' | 'isIdempotent'
   > {
   readonly outgoing: Omit<Outgoing, 'timeLimitMs'>;
   readonly options: CallOptions;
@@ -126,6 +126,8 @@ interface AskRequest extends Pick<CallPlan<unknown>, 'isUnrepeatable'> {
   readonly isWrite?: boolean;
   /** Whether the request creates a version, whose author is the client's. */
   readonly hasAuthor?: boolean;
+  /** Whether the route accepts an idempotency key. */
+  readonly hasKey?: boolean;
   /** Rates the document of a node. If it knows too little, the other nodes are queried. */
   readonly knowledgeOf?: (document: unknown) => Knowledge;
 }
@@ -253,8 +255,8 @@ export class ManageCalls {
 
   /**
    * Sends a request whose response is JSON without a version of the state, such as a request to `/v1/cluster`. It first
-   * looks for a current node, for two reasons. A stale node would serve a read from its outdated view. And a change has no
-   * idempotency key, so it must not be sent to a hung node, which would apply it on waking up.
+   * looks for a current node, for two reasons. A stale node would serve a read from its outdated view. And a change must not
+   * be sent to a hung node, which could apply it on waking up: nodes up to release 0.9.0 ignore its idempotency key.
    */
   ask(
     {
@@ -263,6 +265,7 @@ export class ManageCalls {
       body,
       isWrite = method !== 'GET',
       hasAuthor = false,
+      hasKey = false,
       knowledgeOf,
       isUnrepeatable,
     }: AskRequest,
@@ -270,7 +273,8 @@ export class ManageCalls {
   ): Promise<unknown> {
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
-    const outgoing = { method, target, headers: { ...JSON_HEADERS, ...author }, body: JSON.stringify(body) };
+    const headers = { ...JSON_HEADERS, ...author, ...(hasKey && { 'idempotency-key': randomKey() }) };
+    const outgoing = { method, target, headers, body: JSON.stringify(body) };
     return this.#call({
       outgoing,
       isWrite,
@@ -279,6 +283,7 @@ export class ManageCalls {
       attemptTimeoutMs,
       isUnrepeatable,
       choosesNode: true,
+      isIdempotent: !isWrite,
       knowledgeOf: knowledgeOf && ((answer) => knowledgeOf(documentOf(answer))),
     });
   }

@@ -70,7 +70,7 @@ export class ManagedBackups {
     record: BackupRecord & { readonly place?: PlaceOfBackup | undefined },
     options: CallOptions = {},
   ): Promise<void> {
-    await this.#calls.ask({ method: 'POST', target: LAST_BACKUP, body: record }, options);
+    await this.#calls.ask({ method: 'POST', target: LAST_BACKUP, body: record, hasKey: true }, options);
   }
 
   /**
@@ -80,7 +80,7 @@ export class ManagedBackups {
   async retireBackupPlace(name: string, options: CallOptions = {}): Promise<void> {
     const target = targetOf('/v1/cluster/backup-places', '', { name });
     try {
-      await this.#calls.ask({ method: 'DELETE', target }, options);
+      await this.#calls.ask({ method: 'DELETE', target, hasKey: true }, options);
     } catch (error) {
       // An earlier attempt has retired it, and its response was lost.
       if (!(error instanceof MetadError && error.kind === 'notFound' && error.mayHaveApplied)) throw error;

@@ -148,11 +148,18 @@ export class ManagedCluster extends ManagedBackups {
 
   /**
    * Creates an invitation: a secret with which learners join the cluster by themselves. The client does not retry after
-   * a lost response, because a retry could create a second invitation. Needs the scope `admin` and feature level 4.
+   * a lost response, because the secret is shown only once. Needs the scope `admin` and feature level 4.
    */
   async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
     const document = await this.#calls.ask(
-      { method: 'POST', target: INVITATIONS, body: terms, hasAuthor: true, isUnrepeatable: true },
+      {
+        method: 'POST',
+        target: INVITATIONS,
+        body: terms,
+        hasAuthor: true,
+        hasKey: true,
+        isUnrepeatable: true,
+      },
       options,
     );
     return expectDocument(document, isNewInvitation, 'an invitation').Ok;
@@ -167,7 +174,10 @@ export class ManagedCluster extends ManagedBackups {
   /** Revokes an invitation. Learners that have already joined with the invitation stay members. */
   async revokeInvitation(id: string, options: CallOptions = {}): Promise<Invitation> {
     const target = `${INVITATIONS}/${encodeURIComponent(id)}`;
-    const document = await this.#calls.ask({ method: 'DELETE', target, hasAuthor: true }, options);
+    const document = await this.#calls.ask(
+      { method: 'DELETE', target, hasAuthor: true, hasKey: true },
+      options,
+    );
     return expectDocument(document, isInvitation, 'an invitation').Ok;
   }
 

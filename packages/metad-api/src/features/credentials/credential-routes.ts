@@ -1,6 +1,5 @@
-import { randomBytes } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, ROOT, type Setting, type StateView } from '@metad/kv-store';
+import { canonicalPath, ROOT, type StateView } from '@metad/kv-store';
 import { CORRECTED_TIME_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type {
@@ -16,7 +15,6 @@ import {
   type Credential,
   type Identity,
   settingOfCertificate,
-  settingOfToken,
   storedCredential,
 } from '../../core/credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
@@ -34,7 +32,7 @@ import {
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { clusterTimeOf } from '../../core/replica.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -44,10 +42,8 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../core/sort.ts';
 import type { Steps } from '../../core/steps.ts';
+import { createToken, removalOf } from './tokens.ts';
 
-/** Tokens begin with this, so that people and secret scanners recognise them. */
-const TOKEN_PREFIX = 'metad_';
-const TOKEN_BYTES = 24;
 /** The number is limited, because some checks and every list read all credentials. */
 const MAX_CREDENTIALS = 1000;
 const MAX_PATHS = 100;
@@ -162,8 +158,7 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: (
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
-      // Without an idempotency key: only the response has the new token, so a repeated request must create another one.
-      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      headers: WRITE_HEADERS,
       body: jsonBody(BODY),
     },
     'x-max-body-values': FEW_VALUES,
@@ -184,21 +179,16 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: (
     if (levelProblem !== null) return respond(c, levelProblem);
     const stored = parts.feed.read(credentialsIn);
     if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
-    const token = body.certificate
-      ? null
-      : `${TOKEN_PREFIX}${randomBytes(TOKEN_BYTES).toString('base64url')}`;
     const mayOrder = parts.feed.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL;
     const credential = mayOrder ? asNewest(checked.value, stored) : checked.value;
-    const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
-    const added = storedCredential(setting, credential);
-    const document = record({
-      ...fieldsOf({ setting, credential }),
-      ...(token === null ? {} : { token }),
-    });
-    const operations = [
-      { type: 'setSettings', settings: [added, ...expiredOf(stored, credential)] },
-    ] as const;
-    return write(c, { operations, document }, parts);
+    const cleanup = parts.feed.read((view) => removalOf(view, expiredTokens(stored, credential)));
+    const requestKey = requestKeyOf(c, body);
+    if (!body.certificate)
+      return respond(c, await createToken(c, { credential, cleanup, requestKey, fieldsOf }, parts));
+    const setting = settingOfCertificate(credential.name);
+    const settings = [storedCredential(setting, credential), ...cleanup];
+    const document = record(fieldsOf({ setting, credential }));
+    return write(c, { operations: [{ type: 'setSettings', settings }], document, requestKey }, parts);
   });
 }
 
@@ -235,8 +225,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
     if (credentialsOfName.length === 0)
       return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
     const revoked = query.keep === undefined ? credentialsOfName : olderTokens(credentialsOfName);
-    // An empty value removes a setting.
-    const settings = revoked.map(({ setting }): Setting => [setting, '']);
+    const settings = parts.feed.read((view) => removalOf(view, revoked));
     return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
   });
 }
@@ -290,21 +279,24 @@ function nameProblem(name: string): string {
 }
 
 /**
- * Returns the changes of settings that remove the expired credentials of the same name, so that these don't add up when
- * tokens are changed regularly.
+ * Returns the expired tokens of the same name, which would add up when tokens are changed regularly. An expired
+ * certificate is left alone, because another request may renew it before this one is applied.
  */
-function expiredOf(stored: readonly CredentialSetting[], { name, createdAt = 0 }: Credential): Setting[] {
+function expiredTokens(stored: readonly CredentialSetting[], { name, createdAt = 0 }: Credential) {
   return stored
-    .filter(({ credential }) => credential.name === name && (credential.expiresAt ?? Infinity) <= createdAt)
-    .map(({ setting }) => [setting, '']);
+    .filter(isToken)
+    .filter(({ credential }) => credential.name === name && (credential.expiresAt ?? Infinity) <= createdAt);
 }
 
-/** Returns all tokens of a name except the newest one. */
+/** Returns all tokens of a name except the newest. The attempts of one request create tokens of the same age. */
 function olderTokens(credentialsOfName: readonly CredentialSetting[]): CredentialSetting[] {
-  return credentialsOfName
-    .filter(({ setting, credential }) => setting !== settingOfCertificate(credential.name))
-    .toSorted((a, b) => orderOf(b) - orderOf(a))
-    .slice(1);
+  const tokens = credentialsOfName.filter(isToken);
+  const newest = Math.max(...tokens.map(orderOf));
+  return tokens.filter((token) => orderOf(token) < newest);
+}
+
+function isToken({ setting, credential }: CredentialSetting): boolean {
+  return setting !== settingOfCertificate(credential.name);
 }
 
 function orderOf({ credential }: Pick<CredentialSetting, 'credential'>): number {

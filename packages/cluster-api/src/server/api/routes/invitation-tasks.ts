@@ -31,11 +31,17 @@ type Terms = Pick<StoredInvitation, 'uses' | 'removeAfterMs' | 'reports' | 'toke
   readonly expires: string | null;
 };
 
+interface Origin {
+  readonly author: string;
+  /** See `requestKeyOf`. */
+  readonly requestKey: string;
+}
+
 /** A request about invitations. The route has passed a read barrier. */
 export type InvitationTask = { readonly type: 'invitations' } & (
   | { readonly action: 'list' }
-  | { readonly action: 'make'; readonly terms: Terms; readonly author: string }
-  | { readonly action: 'revoke'; readonly id: string; readonly author: string }
+  | ({ readonly action: 'make'; readonly terms: Terms } & Origin)
+  | ({ readonly action: 'revoke'; readonly id: string } & Origin)
 );
 
 export interface InvitationTaskDeps {
@@ -59,6 +65,9 @@ const KEPT_ENDED = 100;
  */
 const VOTER_LIST_WAIT_MS = 5_000;
 
+const CREATED_BEFORE =
+  'this request has already created an invitation, whose secret cannot be shown again; to create another one, use a new Idempotency-Key';
+
 export async function runInvitationTask(task: InvitationTask, deps: InvitationTaskDeps): Promise<Result> {
   const { replicated } = deps;
   if (replicated.read((view) => view.featureLevel()) < INVITATIONS_LEVEL)
@@ -66,15 +75,15 @@ export async function runInvitationTask(task: InvitationTask, deps: InvitationTa
       `invitations need feature level ${INVITATIONS_LEVEL}: upgrade all nodes, and see metadctl status`,
     );
   if (task.action === 'list') return jsonAnswer({ Ok: list(replicated) });
-  if (task.action === 'make') return await make(task.terms, task.author, deps);
+  if (task.action === 'make') return await make(task.terms, task, deps);
   const found = replicated.read((stored) => readInvitation(stored, task.id));
   if (found === null) return { reason: 'notFound', message: `there is no invitation ${task.id}` };
   const revoked = { ...found, isRevoked: true };
-  const problem = await store([settingOfInvitation(revoked)], task.author, replicated);
+  const problem = await store([settingOfInvitation(revoked)], task, replicated);
   return problem ?? jsonAnswer({ Ok: replicated.read((stored) => describe(revoked, stored, replicated)) });
 }
 
-async function make({ expires, ...terms }: Terms, author: string, deps: InvitationTaskDeps): Promise<Result> {
+async function make({ expires, ...terms }: Terms, origin: Origin, deps: InvitationTaskDeps): Promise<Result> {
   const { node, replicated, tickMs } = deps;
   const createdAt = replicated.now();
   const expiresAt = expires === null ? null : readExpiry(expires, createdAt);
@@ -92,7 +101,7 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
   const made = {
     ...terms,
     key: new KeyPair(secret).publicKey,
-    author,
+    author: origin.author,
     createdAt,
     expiresAt,
     isRevoked: false,
@@ -101,7 +110,7 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
   const removals = dropped.flatMap(({ id }) =>
     [INVITATION_SETTING, INVITATION_USES_SETTING].map((kind): Setting => [`${kind}${id}`, '']),
   );
-  const problem = await store([settingOfInvitation(made), ...removals], author, replicated);
+  const problem = await store([settingOfInvitation(made), ...removals], origin, replicated);
   if (problem !== null) return problem;
   // If this node has just started with a new key, the last list still has the old key, which no voter can prove.
   await deps.updateVoterList();
@@ -121,11 +130,13 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
 
 async function store(
   settings: readonly Setting[],
-  author: string,
+  { author, requestKey }: Origin,
   replicated: ReplicatedState,
 ): Promise<Problem | null> {
-  const outcome = await write(replicated, [{ type: 'setSettings', settings }], author);
-  return outcome.type === 'done' ? null : problemOf(outcome);
+  const outcome = await write(replicated, [{ type: 'setSettings', settings }], author, requestKey);
+  if (outcome.type !== 'done') return problemOf(outcome);
+  // Only a new invitation differs between the attempts of a request.
+  return outcome.result.type === 'keyReused' ? conflict(CREATED_BEFORE) : null;
 }
 
 /** Returns all invitations, the oldest first. */

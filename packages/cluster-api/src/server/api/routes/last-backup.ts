@@ -8,11 +8,13 @@ import {
   readBackupPlaces,
 } from '@metad/kv-store/internal';
 import type { Problem, Result } from '@metad/metad-api';
-import type { BackupPlace, BackupRecord, LastBackup, PlaceOfBackup } from '@metad/metad-api/client';
+import type { BackupPlace, BackupRecord, LastBackup } from '@metad/metad-api/client';
+import { REPLAYED } from '@metad/metad-api/internal';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import { problemOf } from '../../node/calls/problem.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { jsonAnswer } from './openraft-json.ts';
+import type { NodeTask } from './operator-routes.ts';
 import type { NodeStatus } from './status-schema.ts';
 
 // The cluster's records of its off-site backups: the last one anywhere, and the last one in each place. A place is a
@@ -30,7 +32,7 @@ interface RecordDeps {
 }
 
 export async function recordBackup(
-  { record, place }: { readonly record: BackupRecord; readonly place?: PlaceOfBackup | undefined },
+  { record, place, requestKey }: Extract<NodeTask, { type: 'recordBackup' }>,
   deps: RecordDeps,
 ): Promise<Result> {
   const { cluster, feature_level } = deps.status();
@@ -41,13 +43,19 @@ export async function recordBackup(
       message: `cannot record the backup because it was taken from another cluster; the id of this cluster is ${cluster}`,
     };
   if (place === undefined)
-    return (await propose({ type: 'recordBackup', value: JSON.stringify(record) }, deps)) ?? done();
+    return (
+      (await propose({ type: 'recordBackup', value: JSON.stringify(record) }, requestKey, deps)) ?? done()
+    );
   if (feature_level < BACKUP_PLACES_LEVEL) return needsLevel('recording a backup place', BACKUP_PLACES_LEVEL);
   const { name, scheduled: isScheduled, checked } = place;
   const value = JSON.stringify({ ...record, checked });
-  const problem = await propose({ type: 'recordBackupPlace', place: name, value, isScheduled }, deps);
+  const answer = await propose(
+    { type: 'recordBackupPlace', place: name, value, isScheduled },
+    requestKey,
+    deps,
+  );
   // This node has applied the command by now. Only the state can enforce the limit, as requests may race.
-  if (problem !== null || hasPlace(name, deps)) return problem ?? done();
+  if (answer !== null || hasPlace(name, deps)) return answer ?? done();
   const advice = 'stop tracking one with metadctl backup-place retire';
   return {
     reason: 'conflict',
@@ -55,11 +63,14 @@ export async function recordBackup(
   };
 }
 
-export async function retireBackupPlace(name: string, deps: RecordDeps): Promise<Result> {
+export async function retireBackupPlace(
+  { name, requestKey }: Extract<NodeTask, { type: 'retireBackupPlace' }>,
+  deps: RecordDeps,
+): Promise<Result> {
   if (deps.status().feature_level < BACKUP_PLACES_LEVEL)
     return needsLevel('retiring a backup place', BACKUP_PLACES_LEVEL);
   if (hasPlace(name, deps))
-    return (await propose({ type: 'retireBackupPlace', place: name }, deps)) ?? done();
+    return (await propose({ type: 'retireBackupPlace', place: name }, requestKey, deps)) ?? done();
   return {
     reason: 'notFound',
     message: `no backup place is named ${JSON.stringify(name)}; metadctl backup-place list shows the names of the known backup folders and bucket prefixes`,
@@ -75,9 +86,16 @@ function needsLevel(action: string, level: number): Problem {
   return { reason: 'conflict', message };
 }
 
-async function propose(command: BackupCommand, { router }: RecordDeps): Promise<Problem | null> {
-  const outcome = await router.execute({ type: 'propose', command: encodeCommand(writeOf([command])) });
-  return outcome.type === 'done' ? null : problemOf(outcome);
+/** Returns null if the command was applied now, and otherwise the response. */
+async function propose(
+  operation: BackupCommand,
+  idempotencyKey: string,
+  { router }: RecordDeps,
+): Promise<Result | null> {
+  const command = encodeCommand(writeOf([operation], { idempotencyKey }));
+  const outcome = await router.execute({ type: 'propose', command });
+  if (outcome.type !== 'done') return problemOf(outcome);
+  return outcome.result.type === 'applied' ? null : jsonAnswer({ Ok: null }, { headers: REPLAYED });
 }
 
 function done(): Result {

@@ -91,8 +91,7 @@ export async function runNodeTask(
     case 'retireBackupPlace':
       // A node that lags may not know the place yet.
       return (
-        (await findStaleness({ consistency: 'linearizable' }, deps.node)) ??
-        retireBackupPlace(task.name, deps)
+        (await findStaleness({ consistency: 'linearizable' }, deps.node)) ?? retireBackupPlace(task, deps)
       );
     case 'backup':
       // A local backup saves what this node has, even if that is old.

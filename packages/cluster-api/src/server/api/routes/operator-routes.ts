@@ -40,8 +40,9 @@ export type NodeTask =
       readonly type: 'recordBackup';
       readonly record: BackupRecord;
       readonly place?: PlaceOfBackup | undefined;
+      readonly requestKey: string;
     }
-  | { readonly type: 'retireBackupPlace'; readonly name: string }
+  | { readonly type: 'retireBackupPlace'; readonly name: string; readonly requestKey: string }
   | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
 
 /** Requests the settings and the diagnostics of the consensus thread, for a support bundle. */

@@ -6,9 +6,11 @@ import {
   FEW_VALUES,
   jsonBody,
   queryOf,
+  requestKeyOf,
   response,
   type SchemaOf,
   type ShapeOf,
+  WRITE_HEADERS,
 } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import type { ClientArguments, ClientResult } from '../routes/client-types.ts';
@@ -98,6 +100,7 @@ export function clusterRoutes(app: PortApp, run: RunTask): void {
 
 function lastBackupRoutes(app: PortApp, run: RunTask): void {
   const common = { path: `${PREFIX}/last-backup`, tags: ['node'] };
+  const headers = WRITE_HEADERS.pick({ 'idempotency-key': true });
   const read = createRoute({
     ...common,
     method: 'get',
@@ -118,13 +121,14 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     summary:
       'Record that a backup is safely stored. Does not create a data version. Requires feature level 5',
     ...needs(['backup']),
-    request: { body: jsonBody(NEW_BACKUP) },
+    request: { headers, body: jsonBody(NEW_BACKUP) },
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Recorded', { 'application/json': z.object({ Ok: z.null() }) }) },
   });
   addRoute(app, record, async (c) => {
     const { place, ...backup } = c.req.valid('json');
-    return respond(c, await run({ type: 'recordBackup', record: backup, place }));
+    const requestKey = requestKeyOf(c, [backup, place]);
+    return respond(c, await run({ type: 'recordBackup', record: backup, place, requestKey }));
   });
   const retire = createRoute({
     ...common,
@@ -135,10 +139,11 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
       'Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version. Requires feature level 6',
     // The scope `backup` is not enough, because retiring a place silences its alert.
     ...needs(['admin']),
-    request: { query: queryOf(z.object({ name: PLACE_NAME })) },
+    request: { headers, query: queryOf(z.object({ name: PLACE_NAME })) },
     responses: { 200: response('Retired', { 'application/json': z.object({ Ok: z.null() }) }) },
   });
-  addRoute(app, retire, async (c) =>
-    respond(c, await run({ type: 'retireBackupPlace', name: c.req.valid('query').name })),
-  );
+  addRoute(app, retire, async (c) => {
+    const { name } = c.req.valid('query');
+    return respond(c, await run({ type: 'retireBackupPlace', name, requestKey: requestKeyOf(c, name) }));
+  });
 }

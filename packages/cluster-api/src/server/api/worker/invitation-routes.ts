@@ -16,6 +16,7 @@ import {
   type RequestVariables,
   readDuration,
   readExpiry,
+  requestKeyOf,
   response,
   type ShapeOf,
   WRITE_HEADERS,
@@ -82,7 +83,6 @@ const NEW_INVITATION = INVITATION.extend({
   addresses: z.array(z.string()),
 } satisfies ShapeOf<Omit<NewInvitation, keyof Invitation>>);
 
-const AUTHOR = WRITE_HEADERS.pick({ 'x-metad-author': true });
 const ID = z.object({
   id: z.string().regex(/^[\da-f]{12}$/, 'expected the 12 hex digits of an invitation id'),
 });
@@ -122,7 +122,7 @@ export function invitationRoutes(
     method: 'post',
     operationId: 'createInvitation',
     summary: 'Create an invitation: a secret with which new nodes can join the cluster as learners',
-    request: { headers: AUTHOR, body: jsonBody(TERMS) },
+    request: { headers: WRITE_HEADERS, body: jsonBody(TERMS) },
     'x-max-body-values': FEW_VALUES,
     responses: okWith('The invitation. Its secret is never shown again', NEW_INVITATION),
   });
@@ -130,7 +130,8 @@ export function invitationRoutes(
     const { removeAfter, ...given } = c.req.valid('json');
     const terms = { ...given, removeAfterMs: removeAfter === null ? null : readDuration(removeAfter) };
     const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
-    return respond(c, await run(c.var, { type: 'invitations', action: 'make', terms, author }));
+    const requestKey = requestKeyOf(c, terms);
+    return respond(c, await run(c.var, { type: 'invitations', action: 'make', terms, author, requestKey }));
   });
   const revoke = createRoute({
     ...common,
@@ -138,12 +139,13 @@ export function invitationRoutes(
     path: `${PATH}/:id`,
     operationId: 'revokeInvitation',
     summary: 'Revoke an invitation. Learners that have already joined with it remain members',
-    request: { headers: AUTHOR, params: ID },
+    request: { headers: WRITE_HEADERS, params: ID },
     responses: okWith('The revoked invitation', INVITATION),
   });
   addRoute(app, revoke, async (c) => {
     const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
     const { id } = c.req.valid('param');
-    return respond(c, await run(c.var, { type: 'invitations', action: 'revoke', id, author }));
+    const requestKey = requestKeyOf(c, id);
+    return respond(c, await run(c.var, { type: 'invitations', action: 'revoke', id, author, requestKey }));
   });
 }

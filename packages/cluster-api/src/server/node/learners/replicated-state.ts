@@ -22,6 +22,10 @@ export function write(
   state: ReplicatedState,
   operations: readonly ContentCommand[],
   author: string,
+  idempotencyKey = '',
 ): Promise<CallOutcome> {
-  return state.execute({ type: 'propose', command: encodeCommand(writeOf(operations, { author })) });
+  return state.execute({
+    type: 'propose',
+    command: encodeCommand(writeOf(operations, { author, idempotencyKey })),
+  });
 }

@@ -12,6 +12,11 @@ export interface WritePlan {
   /** Overrides the `Idempotency-Key` header. */
   readonly idempotencyKey?: string;
   /**
+   * For operations that are computed from the state, the time or random numbers, and so differ between attempts: the
+   * result of `requestKeyOf`. It overrides the header, and a write that has used it is treated as an earlier attempt.
+   */
+  readonly requestKey?: string;
+  /**
    * The field of the body that lists the preconditions, for error messages. If absent, the preconditions come from the
    * headers.
    */

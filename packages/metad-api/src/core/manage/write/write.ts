@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import {
   isIdempotencyKey,
   isUndo,
@@ -47,6 +48,18 @@ export const WRITE_HEADERS = z.object({
     .refine(isAuthor, 'expected 1 to 128 printable characters')
     .optional(),
 });
+
+/**
+ * Returns an idempotency key that covers the request as well as its `Idempotency-Key`, so that its reuse always means a
+ * retry. `input` is what the route reads from the body and the query. The key is empty without the header.
+ */
+export function requestKeyOf(c: PortContext, input: unknown = null): string {
+  const { http, identity, endpoint, path } = c.var;
+  const sentKey = http.header('idempotency-key');
+  if (sentKey === undefined) return '';
+  const request = [sentKey, identity.name, http.method, endpoint.basePath, path, input];
+  return hash('sha256', JSON.stringify(request), 'base64url');
+}
 
 /** Picks the variables one by one, because `c.var` would copy all of them, and every write passes here. */
 function writeRequestOf(c: PortContext): WriteRequest {
@@ -117,7 +130,7 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   if (refusal !== null) return refusal;
 
   // 2. Check the sender's scopes.
-  const sentKey = plan.idempotencyKey ?? headers['idempotency-key'] ?? '';
+  const sentKey = plan.requestKey ?? plan.idempotencyKey ?? headers['idempotency-key'] ?? '';
   const admitted = needsNoCheck
     ? ok({ operations: plan.operations, idempotencyKey: sentKey })
     : parts.feed.read((view) => authorizeWrite(view, plan, identity, sentKey));
@@ -150,7 +163,9 @@ async function replicate(
   parts: ManageParts,
 ): Promise<Result> {
   const versionBefore = parts.replica.version();
-  const outcome = await parts.replica.propose(command);
+  let outcome = await parts.replica.propose(command);
+  if (outcome.type === 'keyReused' && plan.requestKey)
+    outcome = { type: 'applied', version: outcome.version, repeated: true };
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules, parts.feed);
   const { version, repeated, isFinal } = outcome;
@@ -161,7 +176,8 @@ async function replicate(
     });
   // A write that changed nothing returns the version of an earlier write, whose changes must not be reviewed as part of
   // this write. A repeated request returns an earlier version too, but must get the warnings of its first attempt.
-  const mayChangeAccess = isAdministrative(command.operations) && (repeated || version > versionBefore);
+  const mayChangeAccess =
+    isAdministrative(command.operations) && (repeated ? !plan.requestKey : version > versionBefore);
   const { warnings, isUndoBlocked } = await review(
     mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
   );

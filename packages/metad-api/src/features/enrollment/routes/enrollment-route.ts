@@ -3,7 +3,7 @@ import type { StateView } from '@metad/kv-store';
 import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { WRITE_QUERY } from '../../../core/manage/base/common.ts';
-import { propose, WRITE_HEADERS, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
+import { propose, requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
@@ -21,7 +21,7 @@ const ROUTE = createRoute({
   tags: ['hosts'],
   summary: 'Enroll the running VM that has this NIC, as its first request for boot files would',
   ...needs(['admin']),
-  request: { query: WRITE_QUERY, headers: WRITE_HEADERS.omit({ 'idempotency-key': true }) },
+  request: { query: WRITE_QUERY, headers: WRITE_HEADERS },
   responses: WRITE_RESPONSES,
 });
 
@@ -39,7 +39,7 @@ export function enrollmentRoute(app: PortApp, parts: GatewayParts): void {
     const plan = () => feed.read((view) => planEnrollment(view, nic.value, gatewayContacts.vms));
     const command = plan();
     if (command.type === 'problem') return respond(c, command.problem);
-    const result = await propose(c, { operations: [command.value] }, parts);
+    const result = await propose(c, { operations: [command.value], requestKey: requestKeyOf(c) }, parts);
     // The command has no effect if another write has just put an obstacle in its way.
     const after = plan();
     return respond(c, after.type === 'problem' ? after.problem : result);

@@ -15,7 +15,7 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { clusterTimeOf } from '../../../core/replica.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
@@ -138,8 +138,7 @@ function addKeyRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
-      // A repeated request finds its key in the state, and changes nothing.
-      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      headers: WRITE_HEADERS,
       body: jsonBody(BODY),
     },
     'x-max-body-values': FEW_VALUES + 4 * MAX_NETWORKS,
@@ -177,7 +176,8 @@ function addKeyRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
       key.value,
       parts.feed.read((view) => disruptionsOfKey(view, key.value, others, parts)),
     );
-    return write(c, { operations: [{ type: 'setSettings', settings }], document }, parts);
+    const requestKey = requestKeyOf(c, c.req.valid('json'));
+    return write(c, { operations: [{ type: 'setSettings', settings }], document, requestKey }, parts);
   });
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../../../client/managed-gateways.ts';
 import { ok } from '../../../core/http/problem.ts';
 import { documentContent, FORMAT_QUERY, WRITE_QUERY } from '../../../core/manage/base/common.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
@@ -170,8 +170,7 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
-      // A repeated request only renews the time of the mark.
-      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      headers: WRITE_HEADERS,
       body: jsonBody(z.strictObject({ off: z.boolean('expected true or false') })),
     },
     'x-max-body-values': FEW_VALUES,
@@ -189,7 +188,8 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
       name,
       c.req.valid('json').off ? await parts.gatewayWatch.newMark(name) : null,
     );
-    return write(c, { operations: [{ type: 'setSettings', settings: [flag] }] }, parts);
+    const requestKey = requestKeyOf(c, c.req.valid('json'));
+    return write(c, { operations: [{ type: 'setSettings', settings: [flag] }], requestKey }, parts);
   });
 }
 

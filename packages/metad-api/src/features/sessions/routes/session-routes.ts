@@ -11,7 +11,7 @@ import {
 } from '../../../core/manage/base/common.ts';
 import { findLevelProblem } from '../../../core/manage/base/feature-level.ts';
 import { refuseConditions } from '../../../core/manage/write/conditions.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { record } from '../../../core/render/document.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
@@ -99,8 +99,7 @@ export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
     middleware: refuseConditions,
     request: {
       query: WRITE_QUERY,
-      // Without an idempotency key: the same change can be sent again.
-      headers: WRITE_HEADERS.pick({ 'x-metad-author': true }),
+      headers: WRITE_HEADERS,
       body: jsonBody(CHANGE),
     },
     'x-max-body-values': MAX_CLIENTS + FEW_VALUES,
@@ -138,7 +137,8 @@ async function setSessions(
   const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
   const becomesRequired = change.standard === 'required' && standard !== 'required';
   const warnings = becomesRequired ? warningsOfRequiredTokens(parts.networks) : [];
-  return write(c, { operations: [operation], warnings, isPreview }, parts);
+  const requestKey = isPreview ? '' : requestKeyOf(c, body);
+  return write(c, { operations: [operation], warnings, isPreview, requestKey }, parts);
 }
 
 /**

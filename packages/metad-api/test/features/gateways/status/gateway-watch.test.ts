@@ -3,6 +3,7 @@ import type { RosterPage } from '../../../../src/client/delivery-states.ts';
 import { restoredGatewayKeys } from '../../../../src/features/gateways/gateway-keys.ts';
 import { GatewayCluster, LEARNER, NODES, TICK_MS } from '../../../support/gateway-cluster.ts';
 import { guideVm, HEALTHY, VM_UUID } from '../../../support/test-gateway.ts';
+import { askManage } from '../../../support/test-node.ts';
 
 const [MAC, NIC] = ['52:54:00:00:00:13', '52:54:00:00:00:13@red'];
 const WITH_VM = { vms: [guideVm(NIC, { name: 'web-vm' })] };
@@ -516,4 +517,24 @@ test.for([false, true])('only a trusted node vouches for a VM; invited: %s', asy
   expect(shown).toContain(uuidOf('f'));
   expect(shown.includes(`host reattach ${host}`)).toBe(!isInvited);
   expect((await cluster.manage('PUT', `/v1/enrollments/${other.nic}`)).status).toBe(isInvited ? 409 : 200);
+});
+
+test('a late attempt to enroll a VM does not restore a host that was deleted since', async () => {
+  const cluster = new GatewayCluster();
+  await cluster.manage('PUT', '/v1/profiles/base', {});
+  await cluster.manage('PUT', '/v1/networks/red', { enroll: ['base'] });
+  const vm = { ...guideVm(NIC, { name: 'web' }), key: 'a', proof: 'a'.repeat(32), tags: '' };
+  cluster.start(await cluster.addKey('hv'), { report: { vms: [vm] } });
+  await cluster.pass(MINUTE);
+  const enroll = () =>
+    askManage(cluster.apps(1), `/v1/enrollments/${NIC}`, {
+      method: 'PUT',
+      headers: { 'Idempotency-Key': 'k' },
+    });
+  expect((await enroll()).status).toBe(200);
+  const { host } = (await cluster.show('hv')).nics[0] ?? {};
+  expect((await cluster.manage('DELETE', `/v1/hosts/${host}`)).status).toBe(200);
+
+  expect((await enroll()).headers.get('idempotency-replayed')).toBe('true');
+  expect(await (await cluster.manage('GET', '/v1/hosts')).json()).toMatchObject({ hosts: [] });
 });
