@@ -1522,7 +1522,15 @@ paths:
         - token:
             - membership
       x-max-body-values: 5000
-      parameters: []
+      parameters:
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:
@@ -1688,7 +1696,15 @@ paths:
         - token:
             - membership
       x-max-body-values: 5000
-      parameters: []
+      parameters:
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:
@@ -1838,7 +1854,15 @@ paths:
         - token:
             - membership
       x-max-body-values: 5000
-      parameters: []
+      parameters:
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:
@@ -1991,7 +2015,15 @@ paths:
         - token:
             - membership
       x-max-body-values: 5000
-      parameters: []
+      parameters:
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: false
         content:
@@ -2141,7 +2173,15 @@ paths:
         - token:
             - membership
       x-max-body-values: 5000
-      parameters: []
+      parameters:
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:

@@ -18994,6 +18994,14 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:
@@ -19141,6 +19149,14 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:
@@ -19272,6 +19288,14 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:
@@ -19406,6 +19430,14 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: false
         content:
@@ -19537,6 +19569,14 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: string
+            pattern: ^\d{1,15}-\d{1,15}$
+            description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          required: false
+          description: "`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since"
+          name: x-metad-if-membership
+          in: header
       requestBody:
         required: true
         content:

@@ -76,6 +76,7 @@ async function backup(): Promise<Step> {
 const DATA = { a: '1' };
 const MAPPING = { '10.0.0.1': { node: '/a' } };
 const RULES = { '10.0.0.2': [{ path: '/', mode: 1 }] };
+const NO_RULES: Step = ['DELETE /v1/rule?hosts=10.0.0.2'];
 const PROFILE: Step = ['PUT /v1/profiles/base', { data: DATA }];
 const RANGE: Step = ['PUT /v1/ranges/10.0.8.0/24', { mapping: { config: '/a' } }];
 const HOST: Step = ['PUT /v1/hosts/web', { addresses: ['10.0.7.1'] }];
@@ -100,9 +101,9 @@ const STORIES: Readonly<Record<string, () => Story | Promise<Story>>> = {
   'POST /v1/mapping/{path}': () => created(['POST /v1/mapping/10.0.0.3', { node: '/a' }]),
   'PUT /v1/mapping/{path}': () => created(['PUT /v1/mapping/10.0.0.3', { node: '/a' }]),
   'DELETE /v1/mapping/{path}': () => removed(['PUT /v1/mapping/10.0.0.3', { node: '/a' }]),
-  'POST /v1/rule': () => created(['POST /v1/rule?hosts=10.0.0.2', RULES]),
-  'PUT /v1/rule': () => created(['PUT /v1/rule?hosts=10.0.0.2', RULES]),
-  'DELETE /v1/rule': () => removed(['PUT /v1/rule?hosts=10.0.0.2', RULES]),
+  'POST /v1/rule': () => ({ write: ['POST /v1/rule', RULES], reversal: [NO_RULES], shownAt: '/v1/rule' }),
+  'PUT /v1/rule': () => ({ write: ['PUT /v1/rule', RULES], reversal: [NO_RULES], shownAt: '/v1/rule' }),
+  'DELETE /v1/rule': () => ({ ...removed(['PUT /v1/rule', RULES]), write: NO_RULES }),
   'PUT /v1/profiles/{name}': () => created(PROFILE),
   'DELETE /v1/profiles/{name}': () => removed(PROFILE),
   'PUT /v1/ranges/{name}': () => created(RANGE),
@@ -186,8 +187,9 @@ const WITHOUT_STORY = [
 ];
 
 /** Routes that change no replicated state, or that can take effect only once. */
-const NOT_WRITING = /-preview|\/(read|snapshot|shrink|debug|compare|found)$/;
-const MEMBERSHIP = /\/(add-learner|remove-learner|change-membership|transfer-leader|moved|join)$/;
+const NOT_WRITING = /-preview|\/(read|snapshot|shrink|debug|compare|found|join)$/;
+/** These have a condition instead of a key. See late-changes.test.ts. */
+const MEMBERSHIP = /\/(add-learner|remove-learner|change-membership|transfer-leader|moved)$/;
 
 beforeAll(async () => {
   const file = join(cluster.scratch('tokens'), 'token');
@@ -198,19 +200,19 @@ beforeAll(async () => {
   if ((await cluster.leader()) !== 1) await run(['POST /transfer-leader', 1]);
 });
 
-test('every route that writes accepts an idempotency key, and has a story', async () => {
+test('every route that writes accepts an idempotency key or a condition', async () => {
   const keyed: string[] = [];
   for (const port of [cluster.node(1).ports.manage, cluster.node(1).ports.cluster]) {
     const reply = await send({ port, path: '/openapi.json', headers: cluster.authorization });
     for (const [path, operations] of Object.entries((json(reply) as Description).paths))
       for (const [method, { parameters = [] }] of Object.entries(operations)) {
-        if (method === 'get' || NOT_WRITING.test(path) || MEMBERSHIP.test(path)) continue;
+        if (method === 'get' || NOT_WRITING.test(path)) continue;
         const route = `${method.toUpperCase()} ${path}`;
         expect(
           parameters.map(({ name }) => name),
           route,
-        ).toContain('idempotency-key');
-        keyed.push(route);
+        ).toContain(MEMBERSHIP.test(path) ? 'x-metad-if-membership' : 'idempotency-key');
+        if (!MEMBERSHIP.test(path)) keyed.push(route);
       }
   }
   expect(keyed.sort()).toEqual([...Object.keys(STORIES), ...WITHOUT_STORY].sort());

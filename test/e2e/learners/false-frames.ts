@@ -164,6 +164,7 @@ export function otherFramesOf(
         outcome: { type: 'done', logId: lastOf(scene), result, membership: takeover(scene) },
       },
     ],
+    cancel: [{ type: 'cancel', id: HUGE }],
     tokenCall: [{ type: 'tokenCall', id: 1, request }],
     tokenAnswer: [{ type: 'tokenAnswer', id: 1, outcome: { type: 'ok', value: 'a.b.c' } }],
     statusCall: [{ type: 'statusCall', id: 1 }],

@@ -210,6 +210,11 @@ export const calls: fc.Arbitrary<Call> = fc.oneof(
   }),
   fc.record({ type: fc.constant('addLearner' as const), node: nodeIds, addr: fc.string() }),
   fc.record({ type: fc.constant('removeLearner' as const), node: nodeIds }),
+  fc.record({
+    type: fc.constant('removeLearner' as const),
+    node: nodeIds,
+    basedOn: fc.record({ term: fc.maxSafeNat(), index: fc.maxSafeNat() }),
+  }),
   fc.record({ type: fc.constant('changeMembership' as const), voters: fc.array(nodeIds) }),
   fc.record({
     type: fc.constant('moveMembers' as const),
@@ -219,7 +224,12 @@ export const calls: fc.Arbitrary<Call> = fc.oneof(
 );
 
 const callErrors: fc.Arbitrary<CallError> = fc.oneof(
-  fc.constantFrom<CallError>({ type: 'overloaded' }, { type: 'stopping' }, { type: 'emptyMembership' }),
+  fc.constantFrom<CallError>(
+    { type: 'overloaded' },
+    { type: 'stopping' },
+    { type: 'outdated' },
+    { type: 'emptyMembership' },
+  ),
   fc.record({ type: fc.constant('forwardToLeader' as const), leader: fc.option(nodeIds) }),
   fc.record({ type: fc.constant('noLink' as const), message: fc.string() }),
   fc.record({ type: fc.constantFrom('tooLarge' as const, 'stateFull' as const), maxBytes: integer }),

@@ -7,7 +7,11 @@ export function withoutLearners(node: Node): Pick<MemberCallsOptions, 'admission
   return {
     admissions: {
       admit: () => Promise.reject(new Error('no learner is invited')),
-      remove: (learner: NodeId) => node.changeMembership({ type: 'removeLearner', node: learner }, 50),
+      get unchangedSince() {
+        return node.status().membership.logId.index;
+      },
+      remove: (learner: NodeId, change) =>
+        change.begin(() => node.changeMembership({ type: 'removeLearner', node: learner }, 50)),
       startBetweenTurns: (change) => change(),
     },
     voterListKeeper: { announcing: (_added, change) => change() },

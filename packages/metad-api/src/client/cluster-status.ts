@@ -17,6 +17,8 @@ export interface ClusterStatus {
   /** The version of the program. */
   readonly release: string;
   readonly membership_config: {
+    /** The log entry of the membership. Null if the node has no cluster yet. */
+    readonly log_id?: { readonly index: number } | null;
     readonly membership: {
       /** The voters. There are two lists while they change. */
       readonly configs: readonly (readonly number[])[];

@@ -88,6 +88,7 @@ export type {
   Invitation,
   InvitationTerms,
   ManagedCluster,
+  MembershipOptions,
   NewInvitation,
   NodeDiagnostics,
   ThreadDiagnostics,

@@ -128,6 +128,7 @@ interface AskRequest extends Pick<CallPlan<unknown>, 'isUnrepeatable'> {
   readonly hasAuthor?: boolean;
   /** Whether the route accepts an idempotency key. */
   readonly hasKey?: boolean;
+  readonly headers?: Readonly<Record<string, string>>;
   /** Rates the document of a node. If it knows too little, the other nodes are queried. */
   readonly knowledgeOf?: (document: unknown) => Knowledge;
 }
@@ -266,6 +267,7 @@ export class ManageCalls {
       isWrite = method !== 'GET',
       hasAuthor = false,
       hasKey = false,
+      headers: own,
       knowledgeOf,
       isUnrepeatable,
     }: AskRequest,
@@ -273,7 +275,7 @@ export class ManageCalls {
   ): Promise<unknown> {
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
-    const headers = { ...JSON_HEADERS, ...author, ...(hasKey && { 'idempotency-key': randomKey() }) };
+    const headers = { ...JSON_HEADERS, ...own, ...author, ...(hasKey && { 'idempotency-key': randomKey() }) };
     const outgoing = { method, target, headers, body: JSON.stringify(body) };
     return this.#call({
       outgoing,

@@ -84,6 +84,15 @@ export interface NewInvitation extends Invitation {
   readonly addresses: readonly string[];
 }
 
+/** Options of a change of the members or the leader. */
+export interface MembershipOptions extends CallOptions {
+  /**
+   * The result of `status()` from which you computed the change. If the members or the leader have changed since, the
+   * call fails with `preconditionFailed`. Nodes up to release 0.9.0 ignore this condition.
+   */
+  readonly basedOn?: Pick<ClusterStatus, 'current_term' | 'membership_config'> | undefined;
+}
+
 /** The members and the leader of the cluster: `manage.cluster`. */
 export class ManagedCluster extends ManagedBackups {
   readonly #calls: ManageCalls;
@@ -124,7 +133,7 @@ export class ManagedCluster extends ManagedBackups {
    * chosen. In that case, the client does not retry after a lost response, because a retry could transfer leadership a
    * second time.
    */
-  transferLeader(to: number | null, options: CallOptions = {}): Promise<void> {
+  transferLeader(to: number | null, options: MembershipOptions = {}): Promise<void> {
     return this.#change('transfer-leader', to, { ...options, isUnrepeatable: to === null });
   }
 
@@ -132,12 +141,12 @@ export class ManagedCluster extends ManagedBackups {
    * Adds a learner, which is a node that receives the log but does not vote. If `id` is already a member, updates that
    * member's address instead.
    */
-  addLearner(id: number, address: string, options: CallOptions = {}): Promise<void> {
+  addLearner(id: number, address: string, options: MembershipOptions = {}): Promise<void> {
     return this.#change('add-learner', [id, address], options);
   }
 
   /** Removes a learner (a non-voting node) from the cluster. */
-  async removeLearner(id: number, options: CallOptions = {}): Promise<void> {
+  async removeLearner(id: number, options: MembershipOptions = {}): Promise<void> {
     try {
       await this.#change('remove-learner', id, options);
     } catch (error) {
@@ -185,7 +194,7 @@ export class ManagedCluster extends ManagedBackups {
    * Replaces the set of voters with the nodes in `ids`, which must already be members. A current voter that is not in
    * `ids` is removed from the cluster.
    */
-  setVoters(ids: readonly number[], options: CallOptions = {}): Promise<void> {
+  setVoters(ids: readonly number[], options: MembershipOptions = {}): Promise<void> {
     return this.#change('change-membership', ids, options);
   }
 
@@ -193,7 +202,7 @@ export class ManagedCluster extends ManagedBackups {
    * Tells the responding node that members have moved to new addresses. `addresses` maps member ids to addresses. The
    * call works without a leader; the next leader stores the addresses in the cluster's membership.
    */
-  moveMembers(addresses: ReadonlyMap<number, string>, options: CallOptions = {}): Promise<void> {
+  moveMembers(addresses: ReadonlyMap<number, string>, options: MembershipOptions = {}): Promise<void> {
     return this.#change('moved', [...addresses], options);
   }
 
@@ -257,9 +266,12 @@ export class ManagedCluster extends ManagedBackups {
   async #change(
     name: string,
     body: unknown,
-    { isUnrepeatable, ...options }: CallOptions & { readonly isUnrepeatable?: boolean },
+    { isUnrepeatable, basedOn, ...options }: MembershipOptions & { readonly isUnrepeatable?: boolean },
   ): Promise<void> {
-    const request = { method: 'POST', target: `/v1/cluster/${name}`, body, isUnrepeatable } as const;
+    const headers = basedOn
+      ? { 'x-metad-if-membership': `${basedOn.current_term}-${basedOn.membership_config.log_id?.index ?? 0}` }
+      : {};
+    const request = { method: 'POST', target: `/v1/cluster/${name}`, body, headers, isUnrepeatable } as const;
     await this.#calls.ask(request, {
       timeoutMs: CHANGE_TIMEOUT_MS,
       ...options,

@@ -93,8 +93,8 @@ export class PeerGate {
         if (problem === null) parts.peerDisks.receive(messages, from);
         return problem;
       },
-      call: async (call) => {
-        const outcome = await parts.leaderCalls.executeForwarded(call);
+      call: async (call, _from, signal) => {
+        const outcome = await parts.leaderCalls.executeForwarded(call, signal);
         parts.node.sendCommitIndex();
         return outcome;
       },

@@ -43,9 +43,9 @@ export abstract class LinkRouting {
     }
   }
 
-  call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome> {
+  call(to: NodeId, call: Call, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
     return (
-      this.linkTo(to)?.call(call, timeoutMs) ??
+      this.linkTo(to)?.call(call, timeoutMs, signal) ??
       Promise.resolve({ type: 'refused', error: { type: 'noLink', message: noLink(to) } })
     );
   }

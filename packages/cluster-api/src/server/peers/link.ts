@@ -8,13 +8,14 @@ import { FrameStream } from './frame-stream.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLimits } from './limits.ts';
-import { OpenCalls } from './open-calls.ts';
+import { cancelIfAbandoned, OpenCalls } from './open-calls.ts';
 import { batchesOf } from './pacing.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
-import { FIRST_PROTOCOL, frameForFirstProtocol } from './wire/first-protocol.ts';
+import { FIRST_PROTOCOL } from './wire/first-protocol.ts';
 import { type DigestMark, encodeFrame, FRAME_HEADER_BYTES, type PeerFrame } from './wire/frame.ts';
+import { frameForProtocol } from './wire/older-protocols.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
 import { FRAGMENTS_PROTOCOL } from './wire/protocol.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
@@ -70,6 +71,8 @@ export class PeerLink {
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being executed. */
   #callsBeingAnswered = 0;
+  /** Cancels the membership changes among those calls, by id. */
+  readonly #changesBeingAnswered = new Map<number, AbortController>();
   /** Number of the peer's identity token requests in progress. A separate count keeps them from crowding out writes. */
   #tokensBeingSigned = 0;
   /** Number of the peer's status calls and peer queries in progress. */
@@ -141,7 +144,7 @@ export class PeerLink {
   }
 
   /** Forwards a write or a membership change to the peer, which should be the leader. */
-  call(call: Call, timeoutMs: number): Promise<CallOutcome> {
+  call(call: Call, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
     const { maxCallsPerLink, maxFrameBytes } = this.#options.limits;
     if (!this.#canSend())
       return refused({ type: 'noLink', message: this.#closeReason ?? 'the link is closing' });
@@ -160,6 +163,7 @@ export class PeerLink {
       this.#calls.settle(id, { type: 'refused', error: { type: 'overloaded' } });
     } else {
       this.#frames.write(frame, [bytes]);
+      if (signal) void cancelIfAbandoned(outcome, signal, () => this.#sendOrDrop({ type: 'cancel', id }));
     }
     return outcome;
   }
@@ -262,6 +266,7 @@ export class PeerLink {
     this.#tokenCalls.abandon(reason);
     this.#statusCalls.abandon(reason);
     this.#peerQueries.abandon('its connection has closed');
+    for (const change of this.#changesBeingAnswered.values()) change.abort();
     this.#closeSignal.abort();
     this.#options.onClosed(this, reason);
   }
@@ -278,7 +283,7 @@ export class PeerLink {
 
   /** Returns the frame in the protocol of this link, or null if the peer does not know such frames. */
   #translate(frame: PeerFrame): PeerFrame | null {
-    return this.#options.protocol === FIRST_PROTOCOL ? frameForFirstProtocol(frame) : frame;
+    return frameForProtocol(frame, this.#options.protocol);
   }
 
   /** Sends a frame that may be lost. */
@@ -374,6 +379,9 @@ export class PeerLink {
       case 'answer':
         this.#calls.settle(frame.id, frame.outcome);
         return;
+      case 'cancel':
+        this.#changesBeingAnswered.get(frame.id)?.abort();
+        return;
       case 'tokenCall':
         void this.#answerTokenCall(frame.id, frame.request);
         return;
@@ -430,7 +438,7 @@ export class PeerLink {
    * sends calls and never reads the responses loses its connection.
    */
   async #answer(id: number, call: Call): Promise<void> {
-    const frame = this.#translate({ type: 'answer', id, outcome: await this.#outcomeOf(call) });
+    const frame = this.#translate({ type: 'answer', id, outcome: await this.#outcomeOf(id, call) });
     if (frame === null || !this.#canSend()) return;
     if (this.#socket.writableLength >= 2 * this.#options.limits.maxQueuedBytes)
       this.destroy('the peer does not read the answers to its calls');
@@ -458,11 +466,14 @@ export class PeerLink {
     this.#queriesBeingAnswered -= 1;
   }
 
-  async #outcomeOf(call: Call): Promise<CallOutcome> {
+  async #outcomeOf(id: number, call: Call): Promise<CallOutcome> {
     if (this.#callsBeingAnswered >= this.#options.limits.maxCallsPerLink)
       return refused({ type: 'overloaded' });
     this.#callsBeingAnswered += 1;
-    const outcome = await this.#options.handlers.call(call, this.peer);
+    const change = call.type === 'propose' ? undefined : new AbortController();
+    if (change) this.#changesBeingAnswered.set(id, change);
+    const outcome = await this.#options.handlers.call(call, this.peer, change?.signal);
+    this.#changesBeingAnswered.delete(id);
     this.#callsBeingAnswered -= 1;
     return outcome;
   }

@@ -1,3 +1,5 @@
+import type { CallOutcome } from './wire/call.ts';
+
 interface OpenCall<Outcome> {
   readonly resolve: (outcome: Outcome) => void;
   readonly timer: NodeJS.Timeout;
@@ -45,4 +47,15 @@ export class OpenCalls<Outcome> {
   abandon(message: string): void {
     for (const id of [...this.#open.keys()]) this.settle(id, this.#unanswered(message));
   }
+}
+
+/** Calls `cancel` if the client of a call leaves, or if the call gets no response in time. */
+export async function cancelIfAbandoned(
+  outcome: Promise<CallOutcome>,
+  client: AbortSignal,
+  cancel: () => void,
+): Promise<void> {
+  client.addEventListener('abort', cancel);
+  if ((await outcome).type === 'unknown') cancel();
+  client.removeEventListener('abort', cancel);
 }

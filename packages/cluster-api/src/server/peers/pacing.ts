@@ -40,6 +40,7 @@ export function isBulk(frame: PeerFrame): boolean {
     case 'messages':
       return isBulkMessage(frame.messages[0]);
     case 'call':
+    case 'cancel':
     case 'snapshot':
     case 'comparison':
       return true;

@@ -32,8 +32,8 @@ export interface PeerHandlers {
    * Returns why a correct node can't have sent one of them, which closes the link, or null.
    */
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
-  /** Executes a call that another node has forwarded. Never rejects. */
-  call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
+  /** Executes a call that another node has forwarded. `signal` cancels a membership change. Never rejects. */
+  call(call: Call, from: PeerIdentity, signal?: AbortSignal): Promise<CallOutcome>;
   /** Signs an identity token (a JWT for a guest) at a peer's request. Never rejects. Default: refuses. */
   signToken?(request: SigningRequest): Promise<TokenOutcome>;
   /** Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no response. */
@@ -97,7 +97,7 @@ export interface PeerTransport {
    * Sends a call to one peer. The outcome is `refused` if the call was never sent. It is `unknown` if the call was
    * sent, and the link breaks or the time limit passes before the response.
    */
-  call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome>;
+  call(to: NodeId, call: Call, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome>;
   /** Returns the identity that a connected peer presented when the link was opened. null: it is not connected. */
   linkedPeer(node: NodeId): PeerIdentity | null;
   /** Returns the channel for sending a snapshot to a peer. null: it is not connected. */

@@ -22,6 +22,7 @@ import { TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
 import { type CallExecutor, execute } from './node-tasks.ts';
 import { MEMBERSHIP_CHANGED } from './openraft-json.ts';
 import { LEARNER } from './operator-routes.ts';
+import { whileConnected } from './while-connected.ts';
 
 export interface JoinDeps {
   readonly router: CallExecutor;
@@ -88,7 +89,7 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
     const joining = headers[JOIN] ?? '';
     if (joining === '')
       return respond(c, unauthorized(`expected ${JOIN}: [ID, "HOST:PORT"] of the node that joins`));
-    const result = await addLearner(joining, router);
+    const result = await whileConnected(http, (signal) => addLearner(joining, router, signal));
     // The signature covers all x-metad headers of the response. The request id is one of them, and is added later.
     const answered = { [JOINED]: 'reason' in result ? 'no' : 'yes', [REQUEST_ID]: exchange.requestId };
     const { [REQUEST_ID]: _, ...signed } = sign(answered);
@@ -100,10 +101,10 @@ function unauthorized(message: string): Problem {
   return { reason: 'unauthorized', message };
 }
 
-async function addLearner(joining: string, router: CallExecutor): Promise<Result> {
+async function addLearner(joining: string, router: CallExecutor, signal: AbortSignal): Promise<Result> {
   const json = parseJson(joining);
   const learner = json.type === 'ok' ? checkDocument(json.value, LEARNER) : json;
   if (learner.type === 'problem') return learner.problem;
   const [node, addr] = learner.value;
-  return execute(router, { type: 'addLearner', node, addr });
+  return execute(router, { type: 'addLearner', node, addr }, signal);
 }

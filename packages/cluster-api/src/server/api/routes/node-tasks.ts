@@ -33,7 +33,7 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
   readonly compare: (trusted: NodeId | null) => Promise<Result>;
   /** Accepts the new addresses of members that have moved. */
-  readonly moved: Pick<MovedMembers, 'accept'>;
+  readonly moved: Pick<MovedMembers, 'accept' | 'isAt'>;
   /** Allows this node to bootstrap a cluster without some members. Returns null, or why that is not possible. */
   readonly allowFounding: (without: readonly NodeId[]) => string | null;
 }
@@ -53,8 +53,10 @@ export async function runNodeTask(
     case 'members':
       return jsonAnswer({ Ok: await deps.memberStatuses(deps.status()) });
     case 'call':
-      return execute(deps.router, task.call);
+      return execute(deps.router, task.call, signal);
     case 'moved': {
+      if (task.basedOn && !deps.moved.isAt(task.basedOn.index))
+        return problemOf({ type: 'refused', error: { type: 'outdated' } });
       const unknownNode = deps.moved.accept(new Map(task.addresses));
       if (unknownNode === null) return jsonAnswer({ Ok: null });
       return { reason: 'learnerNotFound', message: `node ${unknownNode} is not a member, or has no address` };
@@ -104,8 +106,8 @@ export async function runNodeTask(
 }
 
 /** Executes a call, and returns the response in openraft's format. */
-export async function execute(router: CallExecutor, call: Call): Promise<Result> {
-  const outcome = await router.execute(call);
+export async function execute(router: CallExecutor, call: Call, signal?: AbortSignal): Promise<Result> {
+  const outcome = await router.execute(call, signal);
   return outcome.type === 'done' ? callAnswer(outcome) : problemOf(outcome);
 }
 

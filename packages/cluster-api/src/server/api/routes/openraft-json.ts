@@ -119,6 +119,7 @@ function apiError(
     case 'learnerNotFound':
       return { ChangeMembershipError: { LearnerNotFound: { node_id: details.node ?? null, message } } };
     case 'conflict':
+    case 'preconditionFailed':
       return { ChangeMembershipError: { Conflict: { message } } };
     case 'unreachable':
       return { Unreachable: { message } };

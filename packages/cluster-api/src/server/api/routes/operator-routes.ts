@@ -13,11 +13,12 @@ import {
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { readNodeAddress } from '../../../common/values/address.ts';
-import type { Call } from '../../peers/wire/call.ts';
+import type { Call, ChangeBasis, MemberChange } from '../../peers/wire/call.ts';
 import type { ClientArguments, ClientResult } from './client-types.ts';
 import { COMPARISON } from './comparison-schema.ts';
 import { MEMBERSHIP_CHANGED, SNAPSHOT } from './openraft-json.ts';
 import { STATUS_ANSWER } from './status-schema.ts';
+import { whileConnected } from './while-connected.ts';
 
 /** A request of an operator. Only the consensus thread can carry it out. */
 export type NodeTask =
@@ -27,7 +28,11 @@ export type NodeTask =
   /** Sends a call to the leader: a membership change or a transfer of the leadership. */
   | { readonly type: 'call'; readonly call: Call }
   /** Tells this node the new addresses of members. */
-  | { readonly type: 'moved'; readonly addresses: readonly (readonly [NodeId, string])[] }
+  | {
+      readonly type: 'moved';
+      readonly addresses: readonly (readonly [NodeId, string])[];
+      readonly basedOn?: ChangeBasis;
+    }
   /** Allows the empty nodes to bootstrap a cluster, leaving out the nodes in `without`. */
   | { readonly type: 'found'; readonly without: readonly NodeId[] }
   | { readonly type: 'snapshot' }
@@ -82,6 +87,24 @@ const VOTERS = z
   .array(NODE_ID, 'expected a list of node ids: [1, 2, 3]')
   .meta({ minItems: 1 }) satisfies SchemaOf<ClientArguments<'setVoters'>[0]>;
 
+const CONDITION_FORM = /^\d{1,15}-\d{1,15}$/;
+const CONDITION = z.object({
+  'x-metad-if-membership': z
+    .string()
+    .regex(CONDITION_FORM, 'expected TERM-INDEX, such as 3-1042')
+    .optional()
+    .describe(
+      '`current_term` and `membership_config.log_id.index` of the status on which the change is based, as TERM-INDEX. The change is refused with 412 if the members or the leader have changed since',
+    ),
+});
+
+function conditionOf({ 'x-metad-if-membership': text }: z.output<typeof CONDITION>): {
+  basedOn?: ChangeBasis;
+} {
+  const [term, index] = text?.split('-').map(Number) ?? [];
+  return term === undefined || index === undefined ? {} : { basedOn: { term, index } };
+}
+
 const MOVED_FORM = 'expected a list of [ID, "HOST:PORT"]';
 const MOVED = z.array(LEARNER, MOVED_FORM).min(1, MOVED_FORM) satisfies SchemaOf<MovedMember[]>;
 const WITHOUT = z.preprocess(
@@ -116,7 +139,7 @@ function callRoutes(app: PortApp, run: RunTask): void {
     path: string,
     summary: string,
     body: Body,
-    toCall: (body: z.output<Body>) => Call,
+    toCall: (body: z.output<Body>) => MemberChange,
   ): void => {
     const route = createRoute({
       method: 'post',
@@ -126,12 +149,18 @@ function callRoutes(app: PortApp, run: RunTask): void {
       summary,
       ...needs(['membership']),
       request: {
-        body: jsonBody<z.ZodType<Call>>(body.transform(toCall), { required: !body.safeParse(null).success }),
+        headers: CONDITION,
+        body: jsonBody<z.ZodType<MemberChange>>(body.transform(toCall), {
+          required: !body.safeParse(null).success,
+        }),
       },
       'x-max-body-values': FEW_VALUES,
       responses: MEMBERSHIP_CHANGED,
     });
-    addRoute(app, route, async (c) => respond(c, await run({ type: 'call', call: c.req.valid('json') })));
+    addRoute(app, route, async (c) => {
+      const call = { ...c.req.valid('json'), ...conditionOf(c.req.valid('header')) };
+      return respond(c, await whileConnected(c.var.http, (signal) => run({ type: 'call', call }, signal)));
+    });
   };
   add('/add-learner', 'Add a node that receives the log but does not vote', LEARNER, ([node, addr]) => ({
     type: 'addLearner',
@@ -168,11 +197,18 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     summary:
       'Give this node the new addresses of members. They are saved in the membership as soon as the cluster has a leader',
     ...needs(['membership']),
-    request: { body: jsonBody(MOVED) },
+    request: { headers: CONDITION, body: jsonBody(MOVED) },
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Accepted', ACCEPTED) },
   });
-  addRoute(app, moved, async (c) => respond(c, await run({ type: 'moved', addresses: c.req.valid('json') })));
+  addRoute(app, moved, async (c) => {
+    const task = {
+      type: 'moved',
+      addresses: c.req.valid('json'),
+      ...conditionOf(c.req.valid('header')),
+    } as const;
+    return respond(c, await whileConnected(c.var.http, () => run(task)));
+  });
   const found = createRoute({
     method: 'post',
     path: '/found',
@@ -253,12 +289,8 @@ function copyRoutes(app: PortApp, run: RunTask): void {
         version: null,
         headers: {},
       });
-    const client = new AbortController();
-    const unsubscribe = http.onGone(() => client.abort());
-    const result = await run({ type: 'backup', consistency: query.consistency }, client.signal).finally(
-      unsubscribe,
-    );
-    return respond(c, result);
+    const task = { type: 'backup', consistency: query.consistency } as const;
+    return respond(c, await whileConnected(http, (signal) => run(task, signal)));
   });
 }
 

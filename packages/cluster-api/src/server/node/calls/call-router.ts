@@ -4,6 +4,7 @@ import { isLargeCommand } from '../consensus/large-commands.ts';
 import type { Node } from '../consensus/node.ts';
 import { DAMAGED, REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { ABANDONED } from './change-order.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import type { LargeWrites } from './large-writes.ts';
 import type { LeaderCalls } from './leader-calls.ts';
@@ -58,9 +59,10 @@ export class CallRouter {
     this.#isClosed = true;
   }
 
-  execute(call: Call): Promise<CallOutcome> {
+  /** `signal` says that the client of a membership change has left. The change then ends, unless it has begun. */
+  execute(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
     const isLarge = call.type === 'propose' && isLargeCommand(call.command);
-    return isLarge && !this.#isClosed ? this.#executeLarge(call) : this.#attempt(call);
+    return isLarge && !this.#isClosed ? this.#executeLarge(call) : this.#attempt(call, signal);
   }
 
   /** The client of a large write waits for the usual time, but the attempt stays open for longer. */
@@ -77,14 +79,14 @@ export class CallRouter {
     return outcome;
   }
 
-  async #attempt(call: Call): Promise<CallOutcome> {
+  async #attempt(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
     if (this.#isClosed) return { type: 'refused', error: { type: 'stopping' } };
     const bytes = call.type === 'propose' ? call.command.byteLength : 0;
     if (!this.#hasCapacityFor(bytes)) return { type: 'refused', error: { type: 'overloaded' } };
     this.#openCalls += 1;
     this.#openBytes += bytes;
     try {
-      const outcome = await this.#route(call);
+      const outcome = await this.#route(call, signal);
       this.#options.metrics.calls.inc({ type: call.type, outcome: outcome.type });
       return outcome;
     } finally {
@@ -99,7 +101,7 @@ export class CallRouter {
     return this.#openBytes === 0 || this.#openBytes + bytes <= maxOpenBytes;
   }
 
-  async #route(call: Call): Promise<CallOutcome> {
+  async #route(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
     const { runtime, node, tickMs, leaderWaitMs } = this.#options;
     const timeoutMs = this.#timeoutMs(call);
     const startedAt = runtime.now();
@@ -107,12 +109,13 @@ export class CallRouter {
     const leaderDeadline = startedAt + Math.min(leaderWaitMs, timeoutMs);
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
+      if (signal?.aborted) return { type: 'refused', error: ABANDONED };
       const { leader, term, isRemoved, damage } = node.state;
       if (damage) return { type: 'refused', error: { type: 'noLink', message: DAMAGED } };
       if (isRemoved) return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
       const remainingMs = deadline - runtime.now();
       const canSend = leader !== null && remainingMs > 0;
-      const outcome = canSend ? await this.#send(call, leader, remainingMs) : refusedWithoutLeader;
+      const outcome = canSend ? await this.#send(call, leader, remainingMs, signal) : refusedWithoutLeader;
       if (!mayRetry(outcome)) return outcome;
       const ticks = Math.floor((leaderDeadline - runtime.now()) / tickMs);
       if (ticks < 1) return outcome;
@@ -124,9 +127,11 @@ export class CallRouter {
     }
   }
 
-  #send(call: Call, leader: NodeId, timeoutMs: number): Promise<CallOutcome> {
+  #send(call: Call, leader: NodeId, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
     const { node, leaderCalls } = this.#options;
-    return leader === node.id ? leaderCalls.execute(call) : this.#forwarder.forward(call, leader, timeoutMs);
+    return leader === node.id
+      ? leaderCalls.execute(call, signal)
+      : this.#forwarder.forward(call, leader, timeoutMs, signal);
   }
 
   #timeoutMs(call: Call): number {

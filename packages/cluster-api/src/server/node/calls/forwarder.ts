@@ -41,12 +41,13 @@ export class Forwarder {
     });
   }
 
-  forward(call: Call, leader: NodeId, timeoutMs: number): Promise<CallOutcome> {
+  forward(call: Call, leader: NodeId, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
     const { runtime, node, transport, tickMs } = this.#options;
     const isLarge = call.type === 'propose' && isLargeCommand(call.command);
     const openMs = isLarge ? timeoutMs * LARGE_TIMEOUT_FACTOR : timeoutMs;
+    if (call.type !== 'propose')
+      return transport.call(leader, call, openMs, signal).then((answer) => this.#onceApplied(answer));
     const send = (sent: Call) => transport.call(leader, sent, openMs);
-    if (call.type !== 'propose') return send(call).then((answer) => this.#onceApplied(answer));
     const write = node.watchForwarded(Math.ceil(openMs / tickMs));
     if (write === null)
       return this.#untilReplaced(leader, send(call)).then((answer) => this.#onceApplied(answer));

@@ -80,8 +80,8 @@ export class LeaderCalls {
     });
   }
 
-  execute(call: Call): Promise<CallOutcome> {
-    return call.type === 'propose' ? this.#propose(call) : this.#members.execute(call);
+  execute(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
+    return call.type === 'propose' ? this.#propose(call) : this.#members.execute(call, signal);
   }
 
   /**
@@ -92,8 +92,8 @@ export class LeaderCalls {
    * - `compareRows`, because the leader lets many requests share one consistency check.
    * - `renewVersion`: see `Renewal`.
    */
-  executeForwarded(call: Call): Promise<CallOutcome> {
-    if (call.type !== 'propose') return this.execute(call);
+  executeForwarded(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
+    if (call.type !== 'propose') return this.execute(call, signal);
     if (tagOf(call.command) !== null) return this.#refuseUndecodable();
     if (isSlowToDecode(call.command, MAX_CHECKED_ITEMS)) return this.#checkInWorker(call);
     const command = readCommand(call.command);

@@ -10,9 +10,10 @@ import { readNodeAddress } from '../../../common/values/address.ts';
 import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
 import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
-import type { Call, CallError, CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
+import type { Call, CallError, CallOutcome, LearnerProof, MemberChange } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
+import { ChangeOrder, type ChangeOrderOptions, type PendingChange } from './change-order.ts';
 import { refuse } from './problem.ts';
 
 type Change = () => Promise<CallOutcome>;
@@ -31,9 +32,9 @@ export interface MemberCallsOptions {
    * Adds and removes invited learners (untrusted read replicas), and queues all other membership changes behind those.
    * See `Admissions`.
    */
-  readonly admissions: {
+  readonly admissions: ChangeOrderOptions['admissions'] & {
     admit(proof: LearnerProof): Promise<CallOutcome>;
-    remove(learner: NodeId): Promise<CallOutcome>;
+    remove(learner: NodeId, change: PendingChange): Promise<CallOutcome>;
     startBetweenTurns(change: Change): Promise<CallOutcome>;
   };
   /** Adds new voters to the signed list that invited learners trust, before `change` runs. See `VoterListKeeper`. */
@@ -43,26 +44,30 @@ export interface MemberCallsOptions {
 /** Executes the calls that change the members or the leader. */
 export class MemberCalls {
   readonly #options: MemberCallsOptions;
+  readonly #order: ChangeOrder;
 
   constructor(options: MemberCallsOptions) {
     this.#options = options;
+    this.#order = new ChangeOrder(options);
   }
 
-  execute(call: Exclude<Call, { type: 'propose' }>): Promise<CallOutcome> {
-    const { admissions } = this.#options;
+  execute(call: Exclude<Call, { type: 'propose' }>, signal?: AbortSignal): Promise<CallOutcome> {
+    if (call.type === 'admitLearner') return this.#options.admissions.admit(call);
+    return this.#order.run(call, signal, (change) => this.#execute(call, change));
+  }
+
+  #execute(call: MemberChange, change: PendingChange): Promise<CallOutcome> {
     switch (call.type) {
       case 'addLearner':
-        return this.#addLearner(call.node, readNodeAddress(call.addr) ?? call.addr);
-      case 'admitLearner':
-        return admissions.admit(call);
+        return this.#addLearner(call.node, readNodeAddress(call.addr) ?? call.addr, change);
       case 'removeLearner':
-        return admissions.remove(call.node);
+        return this.#options.admissions.remove(call.node, change);
       case 'changeMembership':
-        return this.#setVoters(call.voters);
+        return this.#setVoters(call.voters, change);
       case 'moveMembers':
-        return this.#moveMembers(call.addresses);
+        return this.#moveMembers(call.addresses, change);
       case 'transferLeader':
-        return this.#transferLeader(call.to);
+        return this.#transferLeader(call.to, change);
       default:
         return unreachable(call);
     }
@@ -72,7 +77,7 @@ export class MemberCalls {
    * Adds a node, or changes the address of a member. First asks the node at the address for its identity: a wrong
    * address or the data directory of another cluster must never get into the membership.
    */
-  async #addLearner(id: NodeId, addr: string): Promise<CallOutcome> {
+  async #addLearner(id: NodeId, addr: string, change: PendingChange): Promise<CallOutcome> {
     const { node, admissions, membershipPatienceTicks } = this.#options;
     if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
     const answer = await this.#identify(id, addr);
@@ -84,8 +89,8 @@ export class MemberCalls {
       // No `await` may come between this check and the append, or this leader might raise the level in between.
       const refusal = this.#checkLevel(id, addr, answer.levels) ?? this.#checkAddress(id, addr);
       if (refusal !== null) return refuse(refusal);
-      const change = { type: 'addLearner', node: id, record: answer.found } as const;
-      return node.changeMembership(change, membershipPatienceTicks);
+      const addition = { type: 'addLearner', node: id, record: answer.found } as const;
+      return change.begin(() => node.changeMembership(addition, membershipPatienceTicks));
     });
   }
 
@@ -93,7 +98,7 @@ export class MemberCalls {
    * Records the new addresses at which the members respond, and skips the others. Refuses the call if all addresses
    * fail that check. The change is one entry, because two members may have swapped addresses.
    */
-  async #moveMembers(addresses: ReadonlyMap<NodeId, string>): Promise<CallOutcome> {
+  async #moveMembers(addresses: ReadonlyMap<NodeId, string>, change: PendingChange): Promise<CallOutcome> {
     const { node, admissions, membershipPatienceTicks } = this.#options;
     if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
     const found = new Map<NodeId, string>();
@@ -107,7 +112,9 @@ export class MemberCalls {
     const [refusal] = refusals;
     if (refusal !== undefined && found.size === 0) return refuse(refusal);
     return admissions.startBetweenTurns(() =>
-      node.changeMembership({ type: 'moveNodes', addresses: found }, membershipPatienceTicks),
+      change.begin(() =>
+        node.changeMembership({ type: 'moveNodes', addresses: found }, membershipPatienceTicks),
+      ),
     );
   }
 
@@ -199,7 +206,7 @@ export class MemberCalls {
   }
 
   /** Sets the voters, after the new ones have caught up. A voter that is far behind would delay every commit. */
-  async #setVoters(voters: readonly NodeId[]): Promise<CallOutcome> {
+  async #setVoters(voters: readonly NodeId[], change: PendingChange): Promise<CallOutcome> {
     const { node, admissions } = this.#options;
     // Half of the time is for catching up, and half for the change itself.
     const halfTicks = Math.floor(this.#options.membershipPatienceTicks / 2);
@@ -210,14 +217,21 @@ export class MemberCalls {
     );
     const behind = ({ peers }: RaftStatus) =>
       added.filter((id) => (peers.get(id)?.matched ?? lastLog.index) < lastLog.index);
-    await node.until((status) => status.role !== 'leader' || behind(status).length === 0, halfTicks);
+    await node.until(
+      (status) => status.role !== 'leader' || behind(status).length === 0 || change.findRefusal() !== null,
+      halfTicks,
+    );
+    const refusal = change.findRefusal();
+    if (refusal !== null) return refuse(refusal);
     const late = behind(node.status());
     if (late.length > 0) {
       const message = `${late.map((id) => `node ${id}`).join(', ')} did not catch up with the log in time, so the voters were not changed`;
       return refuse({ type: 'unreachable', message });
     }
     const outcome = await this.#options.voterListKeeper.announcing(added, () =>
-      admissions.startBetweenTurns(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
+      admissions.startBetweenTurns(() =>
+        change.begin(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
+      ),
     );
     if (outcome.type !== 'done' || hasExactlyVoters(voters, outcome.membership)) return outcome;
     const message =
@@ -225,10 +239,30 @@ export class MemberCalls {
     return refuse({ type: 'unreachable', message });
   }
 
-  async #transferLeader(to: NodeId | null): Promise<CallOutcome> {
+  async #transferLeader(to: NodeId | null, change: PendingChange): Promise<CallOutcome> {
+    const { runtime, node, admissions, membershipPatienceTicks } = this.#options;
+    const { role, membership, timers } = node.status();
+    // The leader keeps its role by appending the same membership again. The target of an earlier transfer is then missing
+    // an entry, and can't win an election. The entry also invalidates the conditions of delayed transfers.
+    if (to === node.id)
+      return admissions.startBetweenTurns(() =>
+        change.begin(() =>
+          node.changeMembership({ type: 'moveNodes', addresses: new Map() }, membershipPatienceTicks),
+        ),
+      );
+    // Raft's request to start an election never expires, so it must not wait in the socket of a frozen voter.
+    if (role === 'leader' && to !== null && isVoter(membership.membership, to)) {
+      const since = runtime.now();
+      const isOver = (status: RaftStatus) =>
+        status.role !== 'leader' || node.contact.hasResponded(to, since) || change.findRefusal() !== null;
+      if (!(await node.until(isOver, timers.electionTimeoutTicks))) return TRANSFER_TIMED_OUT;
+    }
+    return change.begin(() => this.#handOver(to));
+  }
+
+  async #handOver(to: NodeId | null): Promise<CallOutcome> {
     const { node } = this.#options;
-    const leadsAlready = to === node.id && node.state.leader === to;
-    const outcome = leadsAlready ? 'transferred' : await node.transferLeadership(to);
+    const outcome = await node.transferLeadership(to);
     switch (outcome) {
       case 'transferred': {
         const { lastLog, membership } = node.status();
@@ -240,10 +274,7 @@ export class MemberCalls {
       case 'noTarget':
         return refuse({ type: 'conflict', message: noTarget(to) });
       case 'timedOut':
-        return {
-          type: 'unknown',
-          message: 'the leadership transfer timed out before another node became leader',
-        };
+        return TRANSFER_TIMED_OUT;
       case 'stopping':
         return refuse({ type: 'stopping' });
       default:
@@ -251,6 +282,11 @@ export class MemberCalls {
     }
   }
 }
+
+const TRANSFER_TIMED_OUT: CallOutcome = {
+  type: 'unknown',
+  message: 'the leadership transfer timed out before another node became leader',
+};
 
 interface Identified {
   readonly found: NodeRecord;

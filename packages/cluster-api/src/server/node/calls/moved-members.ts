@@ -46,6 +46,11 @@ export class MovedMembers {
     void this.#askLeader({ node, router });
   }
 
+  /** Whether this node's membership is the one at this log index. The term does not matter, as there may be no leader. */
+  isAt(index: number): boolean {
+    return this.#running?.node.status().membership.logId.index === index;
+  }
+
   /**
    * Records new addresses. If one of the nodes is not a member with an address, returns its id and accepts none of
    * them.
@@ -78,7 +83,9 @@ export class MovedMembers {
     this.#isAsking = true;
     const addresses = this.#addresses;
     for (let logged = ''; addresses.pending.size > 0 && !node.isStopped; ) {
-      const outcome = await router.execute({ type: 'moveMembers', addresses: addresses.pending });
+      const { term, membership } = node.status();
+      const basedOn = { term, index: membership.logId.index };
+      const outcome = await router.execute({ type: 'moveMembers', addresses: addresses.pending, basedOn });
       const answer = outcome.type === 'done' ? 'done' : problemOf(outcome).message;
       if (answer !== logged)
         this.#logger.info({ answer }, 'asked the leader to record the new addresses of members');

@@ -49,6 +49,11 @@ function refusalProblem(error: CallError): Problem {
       const message = `another change of membership (log index ${index}) is not committed yet: try again later`;
       return { reason: 'inProgress', message, details: { change }, headers: { 'Retry-After': '1' } };
     }
+    case 'outdated': {
+      const message =
+        'the members or the leader have changed since the status on which this change is based, so nothing was changed; read the status again';
+      return { reason: 'preconditionFailed', message };
+    }
     case 'emptyMembership':
       return { reason: 'emptyMembership', message: 'a cluster needs at least one voter' };
     case 'learnerNotFound': {

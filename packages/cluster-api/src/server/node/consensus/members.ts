@@ -57,7 +57,7 @@ export class PeerList {
   }
 }
 
-/** Records when this leader last received a response from each peer, for `/metrics`. Raft does not use these times. */
+/** Records when this leader last received a response from each peer. Raft does not use these times. */
 export class QuorumContact {
   readonly #runtime: Runtime;
   readonly #lastHeard = new Map<NodeId, number>();
@@ -70,6 +70,11 @@ export class QuorumContact {
   observe(message: Message): void {
     if (message.type !== 'heartbeatResponse' && message.type !== 'appendEntriesResponse') return;
     this.#lastHeard.set(message.from, this.#runtime.now());
+  }
+
+  /** Whether the peer has responded after this time of the runtime's clock. */
+  hasResponded(peer: NodeId, since: number): boolean {
+    return (this.#lastHeard.get(peer) ?? since) > since;
   }
 
   /** Called when the leader changes, because the contact times apply to one leadership only. */

@@ -1,8 +1,16 @@
 import { REJOIN_SETTING, readRejoinRecord } from '@metad/kv-store/internal';
-import type { NodeId, RaftStatus } from '@metad/raft-core';
+import {
+  compareLogId,
+  type LogId,
+  type MembershipChange,
+  type NodeId,
+  type RaftStatus,
+  ZERO_LOG_ID,
+} from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { learnerIdOf } from '../../invitations/key-pair.ts';
 import type { CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
+import type { PendingChange } from '../calls/change-order.ts';
 import { refuse } from '../calls/problem.ts';
 import { invitedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
@@ -31,9 +39,19 @@ export interface AdmissionsOptions {
 export class Admissions {
   readonly #options: AdmissionsOptions;
   #lastTurn: Promise<unknown> = Promise.resolve();
+  /** The memberships before and after the latest unbroken series of joins and leaves. */
+  #series = { before: ZERO_LOG_ID, after: ZERO_LOG_ID };
 
   constructor(options: AdmissionsOptions) {
     this.#options = options;
+  }
+
+  /**
+   * The log index of the oldest membership that differs from the current one only because invited learners have joined
+   * or left by themselves. Such changes don't invalidate an operator's condition, or a wave of joins would starve it.
+   */
+  get unchangedSince(): number {
+    return this.#seriesStart().index;
   }
 
   /**
@@ -41,7 +59,7 @@ export class Admissions {
    * already; the leader checks again.
    */
   admit(proof: LearnerProof): Promise<CallOutcome> {
-    const { node, state, requiredLevel, patienceTicks } = this.#options;
+    const { node, state, requiredLevel } = this.#options;
     return this.#inTurn(async () => {
       const { logId, membership } = state.membership();
       const decision = state.read((stored) =>
@@ -52,28 +70,31 @@ export class Admissions {
         return { type: 'done', logId, membership, result: { type: 'applied', version: node.version } };
       const [learner, { invitation }] = [learnerIdOf(proof.key), decision];
       const record = { addr: proof.label, instance: proof.key, invitation };
-      const outcome = await node.changeMembership(
-        { type: 'addLearner', node: learner, record },
-        patienceTicks,
-      );
+      const outcome = await this.#changeInSeries({ type: 'addLearner', node: learner, record });
       return this.#audit(outcome, { event: 'joined', learner, name: proof.label, invitation });
     });
   }
 
   /** Removes an invited learner that leaves or is absent. It keeps its rejoin record. */
   release(learner: NodeId, event: 'left' | 'absent'): Promise<CallOutcome> {
-    return this.#inTurn(async () => this.#audit(await this.#takeOut(learner), { event, learner }));
+    return this.#inTurn(async () =>
+      this.#audit(await this.#changeInSeries({ type: 'removeLearner', node: learner }), { event, learner }),
+    );
   }
 
   /**
    * An operator removes a learner, invited or not. An invited learner loses its rejoin record, even if it has left
    * already.
    */
-  remove(learner: NodeId): Promise<CallOutcome> {
-    const { state } = this.#options;
+  remove(learner: NodeId, change: PendingChange): Promise<CallOutcome> {
+    const { node, state, patienceTicks } = this.#options;
+    const takeOut = () =>
+      change.begin(() => node.changeMembership({ type: 'removeLearner', node: learner }, patienceTicks));
     const hasRejoinRecord = state.read((stored) => readRejoinRecord(stored, learner)) !== null;
-    if (!hasRejoinRecord) return this.startBetweenTurns(() => this.#takeOut(learner));
+    if (!hasRejoinRecord) return this.startBetweenTurns(takeOut);
     return this.#inTurn(async () => {
+      const refusal = change.findRefusal();
+      if (refusal !== null) return refuse(refusal);
       // An empty value deletes the setting.
       const settings = [[`${REJOIN_SETTING}${learner}`, '']] as const;
       const outcome = await write(
@@ -83,7 +104,7 @@ export class Admissions {
       );
       const { membership } = state.membership();
       if (outcome.type !== 'done') return outcome;
-      return invitedNodes(membership).has(learner) ? this.#takeOut(learner) : { ...outcome, membership };
+      return invitedNodes(membership).has(learner) ? takeOut() : { ...outcome, membership };
     });
   }
 
@@ -97,9 +118,17 @@ export class Admissions {
     return await (await started).outcome;
   }
 
-  #takeOut(learner: NodeId): Promise<CallOutcome> {
+  #changeInSeries(change: MembershipChange): Promise<CallOutcome> {
     const { node, patienceTicks } = this.#options;
-    return node.changeMembership({ type: 'removeLearner', node: learner }, patienceTicks);
+    const before = this.#seriesStart();
+    const outcome = node.changeMembership(change, patienceTicks);
+    this.#series = { before, after: node.status().membership.logId };
+    return outcome;
+  }
+
+  #seriesStart(): LogId {
+    const { logId } = this.#options.node.status().membership;
+    return compareLogId(logId, this.#series.after) === 0 ? this.#series.before : logId;
   }
 
   #inTurn(change: () => Promise<CallOutcome>): Promise<CallOutcome> {

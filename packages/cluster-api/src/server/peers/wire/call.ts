@@ -46,18 +46,29 @@ export interface LearnerProof {
   readonly level: number;
 }
 
-/** A request to the leader. Any node may forward one for its clients. */
-export type Call =
-  | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
+/** What the sender of a membership change has seen: the Raft term, and the log index of the membership. */
+export interface ChangeBasis {
+  readonly term: number;
+  readonly index: number;
+}
+
+/** An operator's change of the members or the leader. The leader refuses it if `basedOn` is out of date. */
+export type MemberChange = { readonly basedOn?: ChangeBasis } & (
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
-  /** Adds an invited learner. Needs feature level 4. */
-  | ({ readonly type: 'admitLearner' } & LearnerProof)
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
   /** New addresses of members. */
   | { readonly type: 'moveMembers'; readonly addresses: ReadonlyMap<NodeId, string> }
   /** If `to` is null, the leader chooses the voter with the most complete log. */
-  | { readonly type: 'transferLeader'; readonly to: NodeId | null };
+  | { readonly type: 'transferLeader'; readonly to: NodeId | null }
+);
+
+/** A request to the leader. Any node may forward one for its clients. */
+export type Call =
+  | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
+  /** Adds an invited learner. Needs feature level 4. */
+  | ({ readonly type: 'admitLearner' } & LearnerProof)
+  | MemberChange;
 
 export type CallOutcome =
   /** Committed at `logId`, and applied on the node that responds, with this result. */
@@ -86,6 +97,8 @@ export type CallError =
   | { readonly type: 'stopping' }
   /** An earlier membership change is not committed yet. */
   | { readonly type: 'inProgress'; readonly change: LogId }
+  /** The members or the leader have changed since `basedOn`. */
+  | { readonly type: 'outdated' }
   | { readonly type: 'emptyMembership' }
   | { readonly type: 'learnerNotFound'; readonly node: NodeId }
   /** The request contradicts the membership or the state of the other node. The message says what to do. */
@@ -97,6 +110,10 @@ export type CallError =
 
 /** Encoded as `[type, …fields]`. Calls are rare, so their types are written as names. */
 export function writeCall(call: Call): unknown[] {
+  if ('basedOn' in call && call.basedOn !== undefined) {
+    const { basedOn, ...change } = call;
+    return ['basedOn', basedOn.term, basedOn.index, writeCall(change)];
+  }
   switch (call.type) {
     case 'propose': {
       const { type, command, ticket } = call;
@@ -123,7 +140,16 @@ export function writeCall(call: Call): unknown[] {
 
 /** Throws a {@link WireError} unless a complete, well-formed call comes next. */
 export function readCall(reader: WireReader): Call {
-  const { type, fields } = readType(reader);
+  const head = readType(reader);
+  if (head.type !== 'basedOn' || head.fields !== 3) return readFields(reader, head);
+  const basedOn = { term: reader.integer(), index: reader.integer() };
+  const call = readFields(reader, readType(reader));
+  if (call.type === 'propose' || call.type === 'admitLearner')
+    throw unknownTypeError('call', head.type, head.fields);
+  return { ...call, basedOn };
+}
+
+function readFields(reader: WireReader, { type, fields }: ReturnType<typeof readType>): Call {
   if (type === 'propose' && fields === 1) return { type, command: reader.binary() };
   if (type === 'propose' && fields === 5)
     return { type, command: reader.binary(), ticket: readTicket(reader) };
@@ -273,6 +299,7 @@ function writeCallError(error: CallError): unknown[] {
       return [error.type, error.leader];
     case 'overloaded':
     case 'stopping':
+    case 'outdated':
     case 'emptyMembership':
       return [error.type];
     case 'tooLarge':
@@ -296,7 +323,10 @@ function writeCallError(error: CallError): unknown[] {
 
 function readCallError(reader: WireReader): CallError {
   const { type, fields } = readType(reader);
-  if (fields === 0 && (type === 'overloaded' || type === 'stopping' || type === 'emptyMembership'))
+  if (
+    fields === 0 &&
+    (type === 'overloaded' || type === 'stopping' || type === 'outdated' || type === 'emptyMembership')
+  )
     return { type };
   if (fields === 1) {
     switch (type) {

@@ -48,6 +48,8 @@ export type PeerFrame =
    */
   | { readonly type: 'call'; readonly id: number; readonly call: Call }
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
+  /** Nobody waits for this membership change any more. The leader ends it, unless it has begun. */
+  | { readonly type: 'cancel'; readonly id: number }
   /**
    * A node asks a voter to sign an identity token (a JWT for a guest). These ids are independent of those of `call`.
    */
@@ -146,6 +148,7 @@ const PEER_QUERY_ANSWER = 13;
 const COMPARISON = 14;
 const FRAGMENT = 15;
 const FRAGMENT_RECEIVED = 16;
+const CANCEL = 17;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -155,6 +158,8 @@ function writeFrame(frame: PeerFrame): unknown[] {
       return [CALL, frame.id, writeCall(frame.call)];
     case 'answer':
       return [ANSWER, frame.id, writeCallOutcome(frame.outcome)];
+    case 'cancel':
+      return [CANCEL, frame.id];
     case 'tokenCall':
       return [TOKEN_CALL, frame.id, writeSigningRequest(frame.request)];
     case 'tokenAnswer':
@@ -198,6 +203,7 @@ function readFrame(reader: WireReader): PeerFrame {
   if (kind === ANSWER && fields === 3) {
     return { type: 'answer', id: reader.integer(), outcome: readCallOutcome(reader) };
   }
+  if (kind === CANCEL && fields === 2) return { type: 'cancel', id: reader.integer() };
   if (kind === TOKEN_CALL && fields === 3)
     return { type: 'tokenCall', id: reader.integer(), request: readSigningRequest(reader) };
   if (kind === TOKEN_ANSWER && fields === 3)

@@ -14,10 +14,13 @@ export interface ProtocolRange {
  * addition that is never sent to older releases, because it depends on a feature level: the number that says which
  * commands a release understands.
  */
-export const PEER_PROTOCOL_VERSION = 4;
+export const PEER_PROTOCOL_VERSION = 5;
 
 /** The first version with fragments (bulk-queue.ts), compressed snapshot chunks, and a speed report in pongs. */
 export const FRAGMENTS_PROTOCOL = 4;
+
+/** The first version in which a membership change can have a condition, and can be canceled. */
+export const ORDERED_CHANGES_PROTOCOL = 5;
 
 /**
  * The versions that this release supports. To introduce a new one: raise PEER_PROTOCOL_VERSION, keep `oldest` as it

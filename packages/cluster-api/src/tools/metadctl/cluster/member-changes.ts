@@ -17,6 +17,7 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
 import { readValidInvitations, refuseInvited } from './invitations.ts';
 import { readCluster, readStartingCluster } from './read-cluster.ts';
+import { retryOutdated } from './retry-outdated.ts';
 
 /** How long to wait for a leader, or for a new member that doesn't respond. */
 const PATIENCE_MS = 30_000;
@@ -47,9 +48,11 @@ export class MemberChanges {
 
   async add({ id, address, votes }: NewMember): Promise<void> {
     const { client, signal } = this.#session;
-    const { voters } = await this.#waitUntilStable();
-    showProgress(`adding node ${id} at ${address}`);
-    await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
+    const voters = await this.#change(async ({ asked: basedOn, voters }) => {
+      showProgress(`adding node ${id} at ${address}`);
+      await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS, basedOn });
+      return voters;
+    });
     if (votes) return this.promote(id);
     const hasAllData = await this.#waitUntilCaughtUp(id);
     this.#say(
@@ -69,33 +72,40 @@ export class MemberChanges {
       this.#session.warn(`node ${id} is already a voter, but can't be reached; run metadctl check health`);
     if (!isVoter) {
       await this.#waitUntilCaughtUp(id);
-      await this.#setVoters((voters) => [...voters, id]);
+      await this.#change((now) => this.#setVoters(now, withVoter(now, id)));
     }
     this.#say(`node ${id} votes`);
     await this.#printTolerance();
   }
 
   async demote(id: number): Promise<void> {
-    const view = await this.#waitUntilStable();
-    const { isVoter, isConnected, address } = expectMember(view, id);
-    if (isVoter) {
+    let removedFrom: string | undefined;
+    await this.#change(async (view, mayHaveApplied) => {
+      if (mayHaveApplied && findMember(view, id) === undefined) return;
+      removedFrom = undefined;
+      const { isVoter, isConnected, address } = expectMember(view, id);
+      if (!isVoter) return;
       if (view.asked.id === id)
         throw new CommandError(
           `node ${id} can't demote itself; send this command to another node with --endpoints`,
         );
       if (!isConnected)
         throw new CommandError(`node ${id} can't be reached; start it, or run metadctl member remove ${id}`);
-      await this.#setVoters((voters) => without(voters, id));
-      await this.#addAgain(id, address);
-    }
+      removedFrom = address;
+      await this.#setVoters(view, without(view.voters, id));
+    });
+    if (removedFrom !== undefined) await this.#addAgain(id, removedFrom);
     this.#say(`node ${id} is a learner`);
     await this.#printTolerance();
   }
 
   async remove(id: number): Promise<void> {
-    const member = await this.#removeMember(id);
+    const { member, hadRecord } = await this.#change(async (view) => {
+      const member = await this.#removeMember(view, id);
+      return { member, hadRecord: member === undefined && (await this.#deleteRejoinRecord(view, id)) };
+    });
     if (member !== undefined) this.#say(`removed node ${id}`);
-    else if (await this.#deleteRejoinRecord(id))
+    else if (hadRecord)
       this.#say(`node ${id} had already left the cluster; now it can't rejoin without a valid invitation`);
     else this.#say(`node ${id} is not a member`);
     if (member !== undefined && isInvited(member) && member.admits)
@@ -125,7 +135,10 @@ export class MemberChanges {
     // Two members can't share an id or an address, so the old one must leave first.
     const hasSameIdOrAddress =
       old === id || (member?.status === null && member.address === readNodeAddress(address));
-    if (hasSameIdOrAddress && member?.isConnected === false) await this.#removeMember(old);
+    if (hasSameIdOrAddress && member?.isConnected === false)
+      await this.#change(
+        async (now) => findMember(now, old)?.isConnected || (await this.#removeMember(now, old)),
+      );
     if (old === id) return this.add({ id, address, votes });
     // If the new node already has its role, this command is probably being repeated.
     if (member === undefined && successor?.isVoter !== votes) {
@@ -135,10 +148,10 @@ export class MemberChanges {
       return this.add({ id, address, votes });
     }
     await this.add({ id, address, votes: false });
-    if (votes) await this.#setVoters((voters) => [...new Set([...without(voters, old), id])]);
+    if (votes) await this.#change((now) => this.#setVoters(now, without(withVoter(now, id), old)));
     // `#setVoters` has already removed an old voter from the cluster. Removing it again could fail: it may be the node
     // to which metadctl sends its requests, and a removed node refuses changes.
-    if (!votes || !member?.isVoter) await this.#removeMember(old);
+    if (!votes || !member?.isVoter) await this.#change((now) => this.#removeMember(now, old));
     if (member === undefined) this.#say(`node ${old} was already removed or was never a member`);
     this.#say(`node ${id} has replaced node ${old}`);
     await this.#printTolerance(old);
@@ -157,12 +170,12 @@ export class MemberChanges {
   }
 
   /** Removes a voter or a learner. Returns the member, or undefined if the node was none. */
-  async #removeMember(id: number): Promise<Member | undefined> {
+  async #removeMember(view: ClusterView, id: number): Promise<Member | undefined> {
     const { client, signal } = this.#session;
-    const member = findMember(await this.#waitUntilStable(), id);
+    const member = findMember(view, id);
     showProgress(`removing node ${id}`);
-    if (member?.isVoter) await this.#setVoters((voters) => without(voters, id));
-    else if (member !== undefined) await client.cluster.removeLearner(id, { signal });
+    if (member?.isVoter) await this.#setVoters(view, without(view.voters, id));
+    else if (member !== undefined) await client.cluster.removeLearner(id, { signal, basedOn: view.asked });
     return member;
   }
 
@@ -170,10 +183,10 @@ export class MemberChanges {
    * Deletes the rejoin record of an invited learner, and returns whether there was one. With this record, a learner
    * that has left, or was removed for absence, can rejoin the cluster.
    */
-  async #deleteRejoinRecord(id: number): Promise<boolean> {
+  async #deleteRejoinRecord({ asked: basedOn }: ClusterView, id: number): Promise<boolean> {
     const { client, signal } = this.#session;
     try {
-      await client.cluster.removeLearner(id, { signal });
+      await client.cluster.removeLearner(id, { signal, basedOn });
       return true;
     } catch (error) {
       if (statusOf(error) === 404) return false;
@@ -186,8 +199,9 @@ export class MemberChanges {
    * interrupt: stopping here would leave the node outside.
    */
   async #addAgain(id: number, address: string): Promise<void> {
+    const { cluster } = this.#session.client;
     try {
-      await this.#session.client.cluster.addLearner(id, address);
+      await retryOutdated(async () => cluster.addLearner(id, address, { basedOn: await cluster.status() }));
     } catch (error) {
       this.#say(
         `node ${id} was removed from the cluster, but adding it back failed; run metadctl member add ${id} ${address} --learner`,
@@ -199,10 +213,9 @@ export class MemberChanges {
   /**
    * Replaces the set of voters. Refuses if no majority of the new voters is reachable, because the cluster would stop.
    */
-  async #setVoters(choose: (voters: readonly number[]) => readonly number[]): Promise<void> {
+  async #setVoters(view: ClusterView, voters: readonly number[]): Promise<void> {
     const { client, signal } = this.#session;
-    const { voters: present, members } = await this.#waitUntilStable();
-    const voters = choose(present);
+    const { asked: basedOn, voters: present, members } = view;
     if (voters.length === 0)
       throw new CommandError(
         'this change would remove the only voter; add another voter first, with metadctl member add',
@@ -218,7 +231,7 @@ export class MemberChanges {
     // The invitations are read before the change, because the queried node may be the one that leaves.
     const invitations = leaving.length > 0 ? await readValidInvitations(this.#session) : [];
     showProgress('changing the voters');
-    await client.cluster.setVoters(voters, { signal });
+    await client.cluster.setVoters(voters, { signal, basedOn });
     if (invitations.length === 0) return;
     hideProgress();
     this.#session.warn(
@@ -265,6 +278,11 @@ export class MemberChanges {
         `it is unknown whether node ${id} has all data: ${hiddenStatusFault.fault}; ${hiddenStatusFault.remedy}`,
       );
     return hiddenStatusFault === null;
+  }
+
+  /** Runs one step on a current view, and again on a new view if another change comes first. */
+  #change<T>(step: (view: ClusterView, mayHaveApplied: boolean) => Promise<T>): Promise<T> {
+    return retryOutdated(async (mayHaveApplied) => step(await this.#waitUntilStable(), mayHaveApplied));
   }
 
   /** Waits until there is a leader, and no other change in progress. */
@@ -331,6 +349,10 @@ function expectMember(view: ClusterView, id: number): Member {
     `node ${id} is not a member; add it with metadctl member add ${id} ADDRESS`,
     EXIT.notFound,
   );
+}
+
+function withVoter(view: ClusterView, id: number): readonly number[] {
+  return expectMember(view, id).isVoter ? view.voters : [...view.voters, id];
 }
 
 function without(voters: readonly number[], id: number): readonly number[] {

@@ -10,6 +10,7 @@ import {
 } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { refuseInvited } from './invitations.ts';
+import { retryOutdated } from './retry-outdated.ts';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 /** How long the nodes may take to find each other, and the leader to record the addresses. */
@@ -53,17 +54,19 @@ async function tellEachNode(
 ): Promise<void> {
   const nodes = eachNode();
   const outcomes = await Promise.allSettled(
-    nodes.map(async ({ client }) => {
-      const options = { signal, timeoutMs: ANSWER_TIMEOUT_MS };
-      const status = await client.cluster.status(options);
-      for (const id of addresses.keys())
-        refuseInvited(
-          status,
-          id,
-          `node ${id} is an invited learner (a read-only node that has joined with an invitation), which has no address to record: it connects to the voters from wherever it runs`,
-        );
-      await client.cluster.moveMembers(addresses, options);
-    }),
+    nodes.map(({ client }) =>
+      retryOutdated(async () => {
+        const options = { signal, timeoutMs: ANSWER_TIMEOUT_MS };
+        const status = await client.cluster.status(options);
+        for (const id of addresses.keys())
+          refuseInvited(
+            status,
+            id,
+            `node ${id} is an invited learner (a read-only node that has joined with an invitation), which has no address to record: it connects to the voters from wherever it runs`,
+          );
+        await client.cluster.moveMembers(addresses, { ...options, basedOn: status });
+      }),
+    ),
   );
   signal.throwIfAborted();
   const told = nodes.filter((_, at) => outcomes[at]?.status === 'fulfilled');

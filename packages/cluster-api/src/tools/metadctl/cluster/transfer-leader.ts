@@ -9,6 +9,7 @@ import { flagParser } from '../framework/flag-parser.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { readCluster } from './read-cluster.ts';
+import { retryOutdated } from './retry-outdated.ts';
 
 /** Longer than an election. */
 const PATIENCE_MS = 30_000;
@@ -24,8 +25,12 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
     )
     .action((id: number | undefined, _: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, print, warn }) => {
-        const { current_leader: last } = await client.cluster.status({ signal });
-        await client.cluster.transferLeader(id ?? null, { signal }).catch((error: unknown) => {
+        let last: number | null = null;
+        await retryOutdated(async () => {
+          const basedOn = await client.cluster.status({ signal });
+          last = basedOn.current_leader;
+          await client.cluster.transferLeader(id ?? null, { signal, basedOn });
+        }).catch((error: unknown) => {
           if (Object(error).kind !== 'unknownOutcome') throw error;
           // The wait below shows whether another node has become the leader.
           if (id === undefined) return;

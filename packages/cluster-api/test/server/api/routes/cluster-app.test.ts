@@ -77,7 +77,10 @@ function app(clusterToken: string | null = null) {
     backups: { open: () => Promise.resolve(backup) },
     limits: { ...outcome.config.limits, maxBodyBytes: 4096, maxValueBytes: 64, maxPathDepth: 4 },
     clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
-    moved: { accept: (addresses) => [...addresses.keys()].find((node) => node > 3) ?? null },
+    moved: {
+      accept: (addresses) => [...addresses.keys()].find((node) => node > 3) ?? null,
+      isAt: () => true,
+    },
     status: () => ({ id: 1 }) as NodeStatus,
     allowFounding: () => null,
     takeSnapshot: () => store.takeSnapshot(),

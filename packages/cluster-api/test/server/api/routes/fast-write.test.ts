@@ -71,7 +71,7 @@ beforeEach(async () => {
     transfers: new Transfers({ maxReceivedBytes: 1_000_000 }),
     limits: limits(),
     clusterToken: new ClusterToken([]),
-    moved: { accept: absent },
+    moved: { accept: absent, isAt: absent },
     node: {
       readBarrier: absent,
       state: {

@@ -60,7 +60,7 @@ function decide(headers: IncomingHttpHeaders, gate: TokenGate | null = null): Up
 }
 
 test('a peer that expects this node is accepted with its identity', () => {
-  expect(decide(request())).toMatchObject({ type: 'accepted', peer: DIALLER, protocol: 4 });
+  expect(decide(request())).toMatchObject({ type: 'accepted', peer: DIALLER, protocol: 5 });
 });
 
 test('a node that has joined no cluster sends no cluster id', () => {
@@ -72,7 +72,7 @@ test('a node that has joined no cluster sends no cluster id', () => {
   expect(decide(headers)).toMatchObject({
     type: 'accepted',
     peer: { ...DIALLER, cluster: null },
-    protocol: 4,
+    protocol: 5,
   });
 });
 
@@ -81,12 +81,12 @@ describe('a refusal says what to do', () => {
     [
       426,
       { upgrade: 'metad-peer/999' },
-      /supports metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers metad-peer\/999: .*upgrade the older/,
+      /supports metad-peer\/5, metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers metad-peer\/999: .*upgrade the older/,
     ],
     [
       426,
       { upgrade: 'websocket' },
-      /supports metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers websocket:/,
+      /supports metad-peer\/5, metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers websocket:/,
     ],
     [426, { upgrade: undefined }, /but the peer offers nothing:/],
     [400, { 'x-metad-node': undefined }, /x-metad-node/],

@@ -138,13 +138,18 @@ test('the wire format changes only together with its version', () => {
   for (const frame of SAMPLES) hash.update(encodeFrame(frame));
   // Nodes with the same version must understand each other. If this hash changes, raise PEER_PROTOCOL_VERSION.
   expect({ [PEER_PROTOCOL_VERSION]: hash.digest('hex') }).toEqual({
-    4: 'fad20c084a39c2fbf47d4a9189d1c041a5db6d17b650310f0d9968392c766606',
+    5: 'fad20c084a39c2fbf47d4a9189d1c041a5db6d17b650310f0d9968392c766606',
   });
 });
 
 test.for<[PeerFrame, string]>([
   [{ type: 'fragment', isBacklogged: true, bytes: new Uint8Array([7]) }, '930fc3c40107'],
   [{ type: 'fragmentReceived' }, '9110'],
+  [{ type: 'cancel', id: 3 }, '921103'],
+  [
+    { type: 'call', id: 3, call: { type: 'transferLeader', to: null, basedOn: { term: 1, index: 2 } } },
+    '93010394a762617365644f6e010292ae7472616e736665724c6561646572c0',
+  ],
   [
     { type: 'snapshot', frame: { type: 'compressedChunk', id: 1, offset: 2, bytes: Uint8Array.of(7) } },
     '920494060102c40107',
@@ -282,7 +287,9 @@ const MESSAGES: { readonly [T in Message['type']]: readonly Extract<Message, { t
   ],
 };
 
-const ERRORS: { readonly [T in Exclude<CallError['type'], 'forbidden'>]: Extract<CallError, { type: T }> } = {
+const ERRORS: {
+  readonly [T in Exclude<CallError['type'], 'forbidden' | 'outdated'>]: Extract<CallError, { type: T }>;
+} = {
   forwardToLeader: { type: 'forwardToLeader', leader: null },
   noLink: { type: 'noLink', message: 'm' },
   overloaded: { type: 'overloaded' },
