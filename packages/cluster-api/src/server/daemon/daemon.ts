@@ -13,7 +13,6 @@ import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { IdentityError } from '../node/membership/identity.ts';
 import { withLearnerId } from '../node/membership/learner-files.ts';
-import { rememberRemoval } from '../node/membership/remember-removal.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import { NodeParts } from './node-parts.ts';
@@ -147,7 +146,7 @@ export class Daemon {
     parts.clocks.start();
     parts.peerDisks.start();
     parts.learnerTicker.start();
-    if (this.#config.start.type !== 'invited') rememberRemoval(node, this.#config.dataDir);
+    parts.catchUpMark.follow(node, store);
     node.onState(({ caughtUp }, last) => {
       if (caughtUp && !last.caughtUp && this.#config.start.type !== 'invited') void this.#loadClusterApi();
     });

@@ -14,7 +14,7 @@ interface TickedParts {
 /**
  * Runs the periodic work for invited learners (untrusted read replicas that join by an invitation). Any other node
  * updates the voter list, which tells those learners whom to trust, and removes absent learners. An invited learner
- * saves its voter list, and whether the cluster has refused it.
+ * saves its voter list.
  */
 export class LearnerTicker {
   readonly #parts: TickedParts;

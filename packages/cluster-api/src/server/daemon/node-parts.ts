@@ -26,6 +26,7 @@ import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
 import type { ReplicatedState } from '../node/learners/replicated-state.ts';
 import { VoterLists } from '../node/learners/voter-lists.ts';
+import { CatchUpMark } from '../node/membership/catch-up-mark.ts';
 import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { LearnerMembership } from '../node/membership/learner-membership.ts';
@@ -66,6 +67,7 @@ export interface NodePartsOptions {
 export class NodeParts {
   readonly store: Store;
   readonly self: OwnIdentity;
+  readonly catchUpMark: CatchUpMark;
   readonly state: StateDatabase;
   /** The disk space that this node keeps free. */
   readonly reserve: DiskReserve;
@@ -122,6 +124,7 @@ export class NodeParts {
       node: () => this.node,
       transport: () => this.transport,
     });
+    this.catchUpMark = new CatchUpMark(config.dataDir, { hasCluster: this.self.current.cluster !== null });
     this.#nodeKey = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
     this.#gate = new PeerGate(this, {
       levels: this.#supportedLevels,
@@ -228,6 +231,7 @@ export class NodeParts {
     return new LearnerMembership({
       start: config.start,
       dataDir: config.dataDir,
+      mark: this.catchUpMark,
       node: this.node,
       state: this.#replicatedState,
       voterLists: this.#voterLists,
@@ -277,6 +281,7 @@ export class NodeParts {
       tickMs,
       patienceTicks: Math.ceil(config.limits.proposeTimeoutMs / tickMs),
       lastStateTicks: Math.ceil(config.limits.lastStateAfterMs / tickMs),
+      mustCatchUp: () => this.catchUpMark.isSet,
       maxInflightProposals: config.limits.maxInflightProposals,
       onFault: (error) => {
         if (error instanceof LostCommitError)

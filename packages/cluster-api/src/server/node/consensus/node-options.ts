@@ -37,6 +37,8 @@ export interface NodeOptions {
   readonly patienceTicks: number;
   /** See {@link StateTrackerOptions.lastStateTicks}. */
   readonly lastStateTicks: number;
+  /** Whether the stored state may be from before this node was added: see `CatchUpMark`. Default: it is not. */
+  readonly mustCatchUp?: () => boolean;
   /** More calls than this are refused as `overloaded`. */
   readonly maxInflightProposals: number;
   /** Called after a broken invariant or a disk failure. The node has stopped, and the process must exit. */

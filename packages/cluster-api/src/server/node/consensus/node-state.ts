@@ -51,7 +51,7 @@ export interface StateTrackerOptions {
   readonly readBarrier: () => Promise<BarrierOutcome>;
   /** How many ticks a newly started node waits for a leader before it serves its last known state. 0 = no limit. */
   readonly lastStateTicks: number;
-  /** Whether this node has any state to serve. */
+  /** Whether this node has a state that it may serve without a read barrier. */
   readonly hasState: () => boolean;
   readonly logger: Logger;
 }
@@ -66,10 +66,11 @@ export class StateTracker {
   #leaderlessTicks = 0;
   /**
    * The cluster's last refusal of this invited learner. A stale voter may still admit a removed learner, so only a read
-   * barrier that began later ends the refusal. Each refusal is a new object, by which `#catchUp` notices one that
-   * arrives during a barrier.
+   * barrier that began later ends the refusal.
    */
-  #refusal: { readonly reason: string } | null = null;
+  #refusal: string | null = null;
+  /** Counts removals and refusals. A read barrier from before one of them says nothing about the next addition. */
+  #removals = 0;
   #isCatchingUp = false;
   #stopped = false;
 
@@ -117,8 +118,8 @@ export class StateTracker {
 
   tick(): void {
     const { lastStateTicks, hasState } = this.#options;
-    const { caughtUp, leader, damage } = this.#current;
-    if (caughtUp || damage !== null || this.#refusal !== null) return;
+    const { caughtUp, leader, damage, isRemoved } = this.#current;
+    if (caughtUp || damage !== null || isRemoved || this.#refusal !== null) return;
     this.#leaderlessTicks = leader === null ? this.#leaderlessTicks + 1 : 0;
     const isTooLong = lastStateTicks > 0 && this.#leaderlessTicks === lastStateTicks;
     if (isTooLong && hasState()) this.#change({ showsLastState: true });
@@ -127,10 +128,12 @@ export class StateTracker {
   /** Called after each turn of the loop. */
   update(position: RaftPlace, lackOfSpace: string | null): void {
     const { role, term, leader } = position;
-    const refusal = leader === null ? (this.#refusal?.reason ?? null) : null;
+    const refusal = leader === null ? this.#refusal : null;
     const isRemoved = refusal !== null || this.#removal.isRemoved(position);
     const caughtUp = this.#current.caughtUp && !isRemoved;
-    this.#change({ role, term, leader, isRemoved, refusal, lackOfSpace, caughtUp });
+    const showsLastState = this.#current.showsLastState && !isRemoved;
+    if (isRemoved && !this.#current.isRemoved && refusal === null) this.#noteRemoval();
+    this.#change({ role, term, leader, isRemoved, refusal, lackOfSpace, caughtUp, showsLastState });
   }
 
   /** See {@link Removal.learn}. */
@@ -139,7 +142,8 @@ export class StateTracker {
   }
 
   learnRefusal(reason: string): void {
-    this.#refusal = { reason };
+    this.#refusal = reason;
+    this.#noteRemoval();
     this.#change({ leader: null, isRemoved: true, refusal: reason, caughtUp: false, showsLastState: false });
   }
 
@@ -161,6 +165,11 @@ export class StateTracker {
 
   quarantine(reason: string): void {
     this.#change({ leader: null, caughtUp: false, showsLastState: false, quarantine: reason });
+  }
+
+  #noteRemoval(): void {
+    this.#removals += 1;
+    this.#leaderlessTicks = 0;
   }
 
   #change(change: Partial<NodeState>): void {
@@ -186,9 +195,9 @@ export class StateTracker {
     this.#isCatchingUp = true;
     const mayServe = () => !this.#stopped && this.#current.damage === null;
     while (mayServe() && !this.#current.caughtUp) {
-      const refusal = this.#refusal;
+      const removals = this.#removals;
       const barrier = await this.#options.readBarrier();
-      if (barrier.type !== 'ready' || !mayServe() || refusal !== this.#refusal) continue;
+      if (barrier.type !== 'ready' || !mayServe() || removals !== this.#removals) continue;
       this.#refusal = null;
       this.#change({ caughtUp: true, showsLastState: false });
     }

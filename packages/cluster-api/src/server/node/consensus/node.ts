@@ -112,7 +112,7 @@ export class Node {
       initial: this.#raft.place(),
       readBarrier: () => this.#barrier(),
       lastStateTicks: options.lastStateTicks,
-      hasState: () => this.version > 0,
+      hasState: () => this.version > 0 && !options.mustCatchUp?.(),
       logger: options.logger,
     });
     this.peerEvents = new PeerEvents(this.#loop, this.#raft, this.#state);

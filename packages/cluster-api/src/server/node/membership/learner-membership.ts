@@ -11,13 +11,14 @@ import type { Node } from '../consensus/node.ts';
 import { readInvitation, stateOf } from '../learners/invitations.ts';
 import type { ReplicatedState } from '../learners/replicated-state.ts';
 import type { VoterLists } from '../learners/voter-lists.ts';
+import type { CatchUpMark } from './catch-up-mark.ts';
 import { IdentityError } from './identity.ts';
 import { firstVoterList, openLearnerKey, SavedVoterList } from './learner-files.ts';
-import { SavedRefusal } from './saved-refusal.ts';
 
 export interface LearnerMembershipOptions {
   readonly start: InvitedStart;
   readonly dataDir: string;
+  readonly mark: Pick<CatchUpMark, 'refusal' | 'set'>;
   readonly node: Node;
   readonly state: Omit<ReplicatedState, 'applied'>;
   readonly voterLists: Pick<VoterLists, 'last'>;
@@ -39,7 +40,6 @@ export class LearnerMembership {
   readonly transport: VoterLinks;
   readonly #options: LearnerMembershipOptions;
   readonly #trustedVoters: SavedVoterList;
-  readonly #refusal: SavedRefusal;
   /** The last problem that was logged for each address. */
   readonly #problems = new Map<string, string>();
   #loggedRefusal: string | null = null;
@@ -51,7 +51,6 @@ export class LearnerMembership {
     this.#options = options;
     const first = firstVoterList(dataDir, invitation, clusterId());
     this.#trustedVoters = new SavedVoterList(dataDir, first, () => this.transport.reviewLinks());
-    this.#refusal = new SavedRefusal(dataDir);
     this.transport = new VoterLinks({
       ...options,
       trust: this.#trustedVoters,
@@ -70,7 +69,7 @@ export class LearnerMembership {
     node.onState(({ caughtUp }, last) => {
       if (caughtUp && !last.caughtUp) this.#noteAdmission();
     });
-    const { reason } = this.#refusal;
+    const reason = this.#options.mark.refusal;
     if (reason === null) return;
     logger.warn(
       `the cluster refused this node before the node restarted, so the node serves nothing until it is admitted: ${reason}`,
@@ -89,7 +88,6 @@ export class LearnerMembership {
     if (last !== undefined && last.serial > this.#trustedVoters.voterList.serial && isIntact(last))
       this.#trustedVoters.follow(last);
     this.#trustedVoters.save();
-    this.#refusal.save();
   }
 
   async leaveIfAsked(): Promise<void> {
@@ -111,7 +109,6 @@ export class LearnerMembership {
   }
 
   #noteAdmission(): void {
-    this.#setRefusal(null);
     this.#loggedRefusal = null;
     try {
       this.#warnOfLeaving();
@@ -173,9 +170,9 @@ export class LearnerMembership {
     node.peerEvents.refusal(reason);
   }
 
-  #setRefusal(reason: string | null): void {
+  #setRefusal(reason: string): void {
     try {
-      this.#refusal.set(reason);
+      this.#options.mark.set('refused', reason);
     } catch (error) {
       this.#options.node.fail(error);
     }

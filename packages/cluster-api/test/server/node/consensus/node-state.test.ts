@@ -73,3 +73,28 @@ test('only a read barrier that began after it ends a refusal, not a leader that 
   follow(null);
   expect(tracker.current).toMatchObject({ refusal: null, isRemoved: false, caughtUp: true });
 });
+
+test('a removal ends the last state, and a read barrier from before the removal does not count', async () => {
+  const barriers: (() => void)[] = [];
+  const tracker = new StateTracker({
+    initial: { role: 'learner', term: term(1), leader: null },
+    readBarrier: () => new Promise((resolve) => barriers.push(() => resolve({ type: 'ready' }))),
+    lastStateTicks: 1,
+    hasState: () => true,
+    logger: pino({ level: 'silent' }),
+  });
+  const follow = (leader: number | null) =>
+    tracker.update({ ...position(at(5), leader), role: 'learner', term: term(1) } as RaftPlace, null);
+  const passBarrier = async () => barriers.shift()?.();
+  tracker.start();
+  tracker.tick();
+  tracker.learnRemoval(at(6));
+  follow(null);
+  tracker.tick();
+  expect(tracker.current).toMatchObject({ isRemoved: true, showsLastState: false });
+  follow(1);
+  await passBarrier();
+  expect(tracker.current).toMatchObject({ isRemoved: false, caughtUp: false, showsLastState: false });
+  await passBarrier();
+  expect(tracker.current.caughtUp).toBe(true);
+});
