@@ -219,6 +219,17 @@ components:
           type: integer
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
+        serving:
+          type: string
+          enum:
+            - caughtUp
+            - lastKnown
+            - quarantined
+            - damaged
+            - removed
+            - noCluster
+            - catchingUp
+          description: "Whether the node serves reads: caughtUp, or lastKnown if it has found no leader since its start. Any other value is the reason why it refuses them"
         stale:
           type: boolean
           description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes
@@ -774,6 +785,7 @@ components:
         - writable_bytes
         - state_bytes
         - max_state_bytes
+        - serving
         - stale
         - sync_fault
         - delays_ms
@@ -1056,6 +1068,10 @@ paths:
               description: The version of the state that the request read or created, if any
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -1149,6 +1165,10 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -2633,6 +2653,10 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:

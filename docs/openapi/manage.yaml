@@ -2959,6 +2959,17 @@ components:
           type: integer
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
+        serving:
+          type: string
+          enum:
+            - caughtUp
+            - lastKnown
+            - quarantined
+            - damaged
+            - removed
+            - noCluster
+            - catchingUp
+          description: "Whether the node serves reads: caughtUp, or lastKnown if it has found no leader since its start. Any other value is the reason why it refuses them"
         stale:
           type: boolean
           description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes
@@ -3514,6 +3525,7 @@ components:
         - writable_bytes
         - state_bytes
         - max_state_bytes
+        - serving
         - stale
         - sync_fault
         - delays_ms
@@ -3773,6 +3785,20 @@ components:
             - "null"
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
+        serving:
+          type:
+            - string
+            - "null"
+          enum:
+            - caughtUp
+            - lastKnown
+            - quarantined
+            - damaged
+            - removed
+            - noCluster
+            - catchingUp
+            - null
+          description: "Whether the node serves reads: caughtUp, or lastKnown if it has found no leader since its start. Any other value is the reason why it refuses them"
         stale:
           type:
             - boolean
@@ -4557,6 +4583,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema: {}
@@ -4578,6 +4608,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -5112,6 +5146,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema: {}
@@ -5133,6 +5171,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -5678,6 +5720,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema: {}
@@ -5699,6 +5745,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -6263,6 +6313,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema: {}
@@ -6284,6 +6338,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -6827,6 +6885,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -6850,6 +6912,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -7370,6 +7436,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -7493,6 +7563,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -7606,6 +7680,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -7737,6 +7815,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -7866,6 +7948,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -7987,6 +8073,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -8103,6 +8193,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -8211,6 +8305,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -8598,6 +8696,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/octet-stream:
               schema:
@@ -8715,6 +8817,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -8839,6 +8945,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -8954,6 +9064,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -8974,6 +9088,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -9414,6 +9532,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -9540,6 +9662,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -9655,6 +9781,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -9675,6 +9805,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
         default:
@@ -10179,6 +10313,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/octet-stream:
               schema:
@@ -10296,6 +10434,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -10946,6 +11088,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -11057,6 +11203,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -11159,6 +11309,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -11359,6 +11513,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -11475,6 +11633,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -11583,6 +11745,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -12091,6 +12257,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -12200,6 +12370,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -12320,6 +12494,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema: {}
@@ -12435,6 +12613,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -12557,6 +12739,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -12691,6 +12877,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -12933,6 +13123,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -13091,6 +13285,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -13289,6 +13487,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -13469,6 +13671,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -13948,6 +14154,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -14421,6 +14631,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -14529,6 +14743,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -15735,6 +15953,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -17436,6 +17658,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -17824,6 +18050,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -18408,6 +18638,10 @@ paths:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -18508,6 +18742,10 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:
@@ -19952,6 +20190,10 @@ paths:
                 type: string
             X-Metad-Version:
               description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
               schema:
                 type: string
           content:

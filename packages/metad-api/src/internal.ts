@@ -47,6 +47,7 @@ export { withdrawalBetween } from './core/routing/guard.ts';
 export { parseJson } from './core/routing/json-body.ts';
 export { FEW_VALUES } from './core/routing/json-shape.ts';
 export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './core/routing/schemas.ts';
+export { NOT_SERVING, servingOf } from './core/serving.ts';
 // Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';

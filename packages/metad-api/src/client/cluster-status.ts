@@ -62,6 +62,8 @@ export interface ClusterStatus {
   readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[] | null;
   /** When each member last responded to the leader, in nanoseconds since 1970. Earlier releases pass it on as `{ text }`. */
   readonly heartbeat?: ById<number | { readonly text: string } | null> | null;
+  /** `caughtUp` or `lastKnown` if the node serves reads, and otherwise the reason why it does not. Since release 0.10.0. */
+  readonly serving?: string | null;
   /** Whether the node has not recently confirmed that it has all committed writes. This and the following: since release 0.4.0. */
   readonly stale?: boolean | null;
   /** Why the node can't sync its log. Null: it can. */

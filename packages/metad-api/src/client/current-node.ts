@@ -10,8 +10,8 @@ interface ClassifiedAttempt<T> {
 /** How to look for a current node after a stale one has responded. */
 interface Search<T> {
   /**
-   * The request for the other nodes. It must not be a long poll. It is never a write, because only the metadata port marks
-   * responses as stale.
+   * The request for the other nodes. It must not be a long poll. It is never a write, because only the responses to
+   * reads are marked as stale.
    */
   readonly outgoing: Outgoing;
   readonly classify: (attempt: Attempt) => AttemptResult<T>;

@@ -277,10 +277,11 @@ function staleBy(
   return {
     has: (member, view) => member.isStale && isServing(member) && has(member, view),
     describe: (affected, view) => ({
-      fault:
-        affected.members.length === 1
-          ? `${affected.nodes} is stale, so clients may get old data`
-          : `${affected.nodes} are stale, so clients may get old data`,
+      fault: `${affected.nodes} ${affected.members.length === 1 ? 'is' : 'are'} stale, so clients ${
+        affected.members.every(({ status }) => status?.serving === 'catchingUp')
+          ? 'are refused'
+          : 'may get old data'
+      }`,
       remedy: remedy(affected, view),
     }),
   };

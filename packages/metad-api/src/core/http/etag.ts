@@ -9,6 +9,9 @@ export function etagOf(version: Version, format: Format): string {
   return `"${version}.${format}"`;
 }
 
+/** Ends the ETag of an envelope with `"stale":true`, whose bytes differ from those of a current one. */
+export const STALE_ETAG_END = '.stale"';
+
 /** An ETag of metad that a client sent. */
 interface Etag {
   readonly version: Version;
@@ -28,7 +31,7 @@ type EtagList =
 const MAX_HEADER_LENGTH = 8192;
 /** RFC 9110, section 8.8.3: visible ASCII characters except the quote, and bytes above 0x7f. */
 const TAG = /^(?:W\/)?"([\x21\x23-\x7e\x80-\xff]*)"$/;
-const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
+const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?(?:\.stale)?$/;
 const FORMATS: Readonly<Record<string, Format>> = { text: 'text', json: 'json', yaml: 'yaml' };
 
 /** Parses a list of ETags. A weak ETag is treated like a strong one, because the version identifies the content. */

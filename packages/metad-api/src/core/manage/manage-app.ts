@@ -77,6 +77,7 @@ export function createManageApp(options: {
     observer,
     limits: settings,
     transfers,
+    isStale: () => parts.freshness.isStale,
     // Errors carry the current version, which the change feed knows.
     problems: manageErrorFormat(feed),
     guard:

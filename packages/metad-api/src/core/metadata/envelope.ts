@@ -1,4 +1,5 @@
 import type { Answer, Body } from '../http/answer.ts';
+import { STALE_ETAG_END } from '../http/etag.ts';
 import { ENVELOPE_HEADER } from '../http/headers.ts';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
 import { STATUS_OF } from '../http/problem.ts';
@@ -21,8 +22,15 @@ export function inEnvelope(
   stale: boolean,
   { access, copy }: Pick<EnvelopeNotes, 'access'> & { readonly copy: ClientCopy | null },
 ): Answer {
-  const { status, version, headers } = answer;
+  const { status, version } = answer;
+  const { ETag } = answer.headers;
+  const headers =
+    stale && ETag ? { ...answer.headers, ETag: ETag.slice(0, -1) + STALE_ETAG_END } : answer.headers;
   const isMissing = status === STATUS_OF.notFound;
+  if (status === 304 && stale) {
+    const { wire: _, ...unprepared } = answer;
+    return { ...unprepared, headers };
+  }
   if (version === null || (status !== 200 && !isMissing)) return answer;
   let lastFields = '"value":';
   if (copy !== null) {

@@ -2,6 +2,7 @@ import { ROOT } from '@metad/kv-store';
 import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
+import { STALE_ETAG_END } from '../http/etag.ts';
 import { createCrossOrigin } from '../http/headers.ts';
 import { type Form, negotiate, prefersEvents } from '../http/negotiate.ts';
 import type { Observer } from '../http/observer.ts';
@@ -28,12 +29,13 @@ import {
   readTimeoutMs,
   wantsPresentState,
 } from '../http/query-options.ts';
+import { refusesStale } from '../http/stale.ts';
 import { parseTarget, type Target } from '../http/target.ts';
 import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import { type Freshness, refusesStale } from '../read/freshness.ts';
+import type { Freshness } from '../read/freshness.ts';
 import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
@@ -278,6 +280,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { request, copy } = read.response;
     // An ETag has only a version, so it must not confirm a copy whose cursor is in doubt.
     if (etagVersion === null || copy?.cursor) return this.#read(read, read.response);
+    const isHeldStale = request.header('if-none-match')?.includes(STALE_ETAG_END) === true;
+    if (read.hasEnvelope && etagVersion !== 'any' && isHeldStale !== read.response.isStale)
+      return this.#read(read, read.response);
     const ifNew = (answer: Answer): Answer =>
       conditionalAnswer(answer, form.format, etagVersion, (since) =>
         this.#parts.waiters.mayHaveChanged(read, since),

@@ -2,7 +2,9 @@ import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
 import { notReached, type Problem, unavailable } from '../http/problem.ts';
 import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
+import { refusesStale, STALE } from '../http/stale.ts';
 import type { Replica, ReplicaStatus } from '../replica.ts';
+import { NOT_SERVING, servingOf } from '../serving.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
@@ -21,8 +23,6 @@ export type FreshnessResult = Problem | null | Promise<Problem | null>;
 /** Returns how many seconds the responses to a client may lag behind the leader, if the operator has set a limit. */
 export type MaxLagOf = (client: string) => number | null | undefined;
 
-export const STALE = unavailable('this node is stale: its data may be out of date; try another node');
-
 /** A stream that opened on a stale node ends after this time, because another node may be current by then. */
 const STALE_STREAM_MS = 30_000;
 
@@ -32,25 +32,13 @@ const STALE_STREAM_MS = 30_000;
  */
 const STALE_WAIT_MS = 5000;
 
-/** Whether the client would rather get 503 than a stale response. */
-export function refusesStale(request: ApiRequest): boolean {
-  return request.header('x-metad-stale') === 'refuse';
-}
-
-function notServing(message: string): Problem {
-  return { reason: 'notServing', message };
-}
-
 /**
  * Returns the reason why this node cannot serve reads now, or null if it can. A node that has not caught up must not
  * return "not found", because the data may exist and not have arrived yet.
  */
 export function findServingProblem(status: ReplicaStatus): Problem | null {
-  const { caughtUp, showsLastState, damage, quarantine, removal } = status;
-  if (quarantine) return notServing('this node is quarantined and serves no requests: ask another one');
-  if (damage) return notServing('the state of this node is damaged and being repaired: ask another one');
-  if (removal) return notServing('this node was removed from its cluster: ask another one');
-  return caughtUp || showsLastState ? null : notServing('this node has not caught up yet');
+  const { reason } = servingOf(status);
+  return reason === undefined ? null : { reason: 'notServing', message: NOT_SERVING[reason] };
 }
 
 /**
@@ -92,8 +80,7 @@ export class Freshness {
 
   /** Whether the state is from before this node's start and may be out of date. */
   get isLastState(): boolean {
-    const { caughtUp, showsLastState } = this.#replica.status();
-    return showsLastState === true && !caughtUp;
+    return servingOf(this.#replica.status()).state === 'lastKnown';
   }
 
   /** Whether this node has not recently confirmed with the leader that it is up to date. */
@@ -108,8 +95,8 @@ export class Freshness {
 
   /** Whether this node is damaged or in quarantine. */
   get isUntrusted(): boolean {
-    const { damage, quarantine } = this.#replica.status();
-    return Boolean(damage || quarantine);
+    const { reason } = servingOf(this.#replica.status());
+    return reason === 'damaged' || reason === 'quarantined';
   }
 
   /** Whether clients should go to another node. */

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { Problem } from '../http/problem.ts';
 import type { PortApp, PortContext, PortEnv } from './context.ts';
 import { invalidDocument, invalidParameter } from './invalid.ts';
+import { admitLocalRead } from './local-reads.ts';
 import { respond } from './respond.ts';
 import { namesIn } from './schemas.ts';
 import { parseTyped } from './typed-numbers.ts';
@@ -60,6 +61,7 @@ function checksOf({ request: { query, params, headers, body } = {} }: RouteConfi
     return found;
   };
   return [
+    namesIn(query).includes('consistency') ? admitLocalRead : null,
     checkOf('query', query, queryIn),
     checkOf('param', params, (c) => c.req.param()),
     checkOf('header', headers, headersIn),

@@ -37,6 +37,8 @@ export interface PortOptions {
   readonly observer: Observer;
   readonly limits: PathLimits & { readonly maxBodyBytes: number; readonly maxLeaves?: number };
   readonly transfers: Transfers;
+  /** Whether a read with `consistency=local` may miss writes. Default: it never does. */
+  readonly isStale?: () => boolean;
 }
 
 /** The route of a request, as the middleware sees it. */
@@ -87,6 +89,8 @@ export interface PortEnv {
      * or sets headers through Hono, so the response needs no slow `Headers` object.
      */
     isPlain: boolean;
+    /** Whether the request has `consistency=local`, and its route knows that parameter. */
+    isLocalRead?: boolean;
     /** A warning that lists the parameters that the route ignores. `respond` adds it to the warnings. */
     queryWarning?: string | undefined;
     /** Releases the memory that is reserved for the parsed body. */

@@ -4,6 +4,7 @@ import { answerOf } from '../http/answer.ts';
 import {
   ERROR_HEADER,
   REQUEST_ID_HEADER,
+  STALE_HEADER,
   UNDO_HEADER,
   VERSION_HEADER,
   WARNING_DETAILS_HEADER,
@@ -70,6 +71,7 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
           ),
         }
       : {}),
+    ...(namesIn(request.query).includes('consistency') ? STALE_MARK : {}),
     ...(namesIn(request.headers).includes('idempotency-key') ? WRITE_RESPONSE_HEADERS : {}),
   };
   const responses = Object.entries(route.responses).map(([status, one]) => [status, { headers, ...one }]);
@@ -122,6 +124,11 @@ const ACCEPT = {
 const EVERY_RESPONSE = {
   [REQUEST_ID_HEADER]: header('The ID of the request in the audit, error and debug logs'),
   [VERSION_HEADER]: header('The version of the state that the request read or created, if any'),
+};
+const STALE_MARK = {
+  [STALE_HEADER]: header(
+    '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead',
+  ),
 };
 const WRITE_RESPONSE_HEADERS = {
   [WARNING_HEADER]: header(

@@ -1,12 +1,13 @@
 import type { StatusCode } from 'hono/utils/http-status';
 import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts';
-import { REQUEST_ID_HEADER } from '../http/headers.ts';
+import { REQUEST_ID_HEADER, STALE_HEADER } from '../http/headers.ts';
 import { MAX_PAUSE_MS } from '../http/node-http.ts';
 import { isShedWrite, type Problem, STATUS_OF } from '../http/problem.ts';
 import { FREE_BYTES } from '../http/transfers.ts';
 import { addWarning } from '../http/warning-list.ts';
 import { nextTurn } from '../steps.ts';
 import type { PortContext, Result } from './context.ts';
+import { findStaleRefusal, isStaleRead } from './local-reads.ts';
 
 const WITHOUT_BODY = [204, 205, 304];
 
@@ -20,7 +21,9 @@ const WITHOUT_BODY = [204, 205, 304];
  */
 export function respond(c: PortContext, result: Result): Response {
   if ('stream' in result) return responseOf(c, streamOf(c, result), 200, { ...result.headers });
-  const made = 'reason' in result ? render(c, result) : result;
+  // The node may have become stale while the request waited.
+  const admitted = findStaleRefusal(c) ?? result;
+  const made = 'reason' in admitted ? render(c, admitted) : admitted;
   const excess = c.get('port').transfers.admit(made, c.get('http'));
   const answer = excess === null ? made : render(c, excess);
   const { fields, body } = wireFormOf(answer);
@@ -43,6 +46,7 @@ function responseOf(
 ): Response {
   const warning = c.get('queryWarning');
   if (warning !== undefined) addWarning(headers, warning);
+  if (isStaleRead(c)) headers[STALE_HEADER] = 'true';
   if (!c.get('isPlain')) return c.newResponse(body, status as StatusCode, headers);
   headers[REQUEST_ID_HEADER] = c.get('exchange').requestId;
   return new Response(body, { status, headers });

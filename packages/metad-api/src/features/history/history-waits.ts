@@ -1,7 +1,8 @@
 import { type StateView, type Version, version as versionOf } from '@metad/kv-store';
 import { Budget, type BudgetAccount } from '../../core/http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, refuse, unavailable } from '../../core/http/problem.ts';
-import { type Freshness, STALE } from '../../core/read/freshness.ts';
+import { STALE } from '../../core/http/stale.ts';
+import type { Freshness } from '../../core/read/freshness.ts';
 import { nextTurn } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../../core/wait/deadlines.ts';

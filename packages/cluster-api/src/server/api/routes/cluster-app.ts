@@ -13,7 +13,7 @@ import {
   type Transfers,
   unavailable,
 } from '@metad/metad-api';
-import { addRoute, HEALTH, UP } from '@metad/metad-api/internal';
+import { addRoute, HEALTH, servingOf, UP } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.ts';
@@ -24,8 +24,8 @@ import { compare } from './compare.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
-import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
-import { type StatusParts, statusOf } from './node-status.ts';
+import { type MemberStatusesParts, readMemberStatuses, SERVING_HEADER } from './member-statuses.ts';
+import { isStale, type StatusParts, statusOf } from './node-status.ts';
 import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
 import { clusterProblems } from './openraft-json.ts';
 import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
@@ -33,6 +33,8 @@ import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts'
 export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>, NodeTaskDeps {
   readonly node: KvDeps['node'];
   readonly transfers: Transfers;
+  /** Whether a local read may miss writes. Default: it never does. */
+  readonly isStale?: () => boolean;
   readonly addressOf: (node: number) => string | null;
   /** The cluster's time, by which credentials expire. If it is null or absent, this node's clock is used. */
   readonly now?: () => number | null;
@@ -65,14 +67,17 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     observer: new Observer(deps),
     limits: deps.limits,
     transfers: deps.transfers,
+    isStale: () => deps.isStale?.() === true,
     problems: clusterProblems(deps.addressOf),
     guard: createGuard({
       port: 'cluster',
       tokens: () => deps.clusterToken.accepted,
       ...credentials,
       findOutage: () => {
-        const { damage, quarantine } = deps.node.state;
-        return damage ? unavailable(quarantine ? DAMAGED_IN_QUARANTINE : DAMAGED) : null;
+        if (!deps.node.state.damage) return null;
+        const { reason = 'damaged' } = servingOf(deps.node.state);
+        const problem = unavailable(reason === 'damaged' ? DAMAGED : DAMAGED_IN_QUARANTINE);
+        return { ...problem, headers: { ...problem.headers, [SERVING_HEADER]: reason } };
       },
       certificateOf: ({ socket }) => clientNameOf(socket),
       isOwnName: deps.isOwnName,
@@ -120,6 +125,7 @@ export function clusterAppOf(parts: ClusterParts): ClusterApp {
     ...parts,
     ...nodeTaskDepsOf(parts),
     limits: config.limits,
+    isStale: () => isStale(parts),
     addressOf: (id) => addressOf(node, id),
   });
 }

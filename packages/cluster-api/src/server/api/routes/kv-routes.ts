@@ -31,9 +31,11 @@ import {
   admitWrite,
   FEW_VALUES,
   jsonBody,
+  NOT_SERVING,
   queryOf,
   type RequestVariables,
   response,
+  servingOf,
   WRITE_HEADERS,
   warningHeaders,
 } from '@metad/metad-api/internal';
@@ -273,11 +275,8 @@ export async function findStaleness(
   node: KvDeps['node'],
 ): Promise<Problem | null> {
   if (consistency === 'local') {
-    return node.state.caughtUp
-      ? null
-      : unavailable(
-          'this node has not caught up with the leader since it started: try again, or use another node',
-        );
+    const { reason } = servingOf(node.state);
+    return reason === undefined ? null : unavailable(NOT_SERVING[reason]);
   }
   const barrier = await node.readBarrier();
   return barrier.type === 'ready' ? null : unavailable(barrier.message);

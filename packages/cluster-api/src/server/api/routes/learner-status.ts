@@ -32,6 +32,7 @@ const REPORTED = z.object({
   dropped_log_lines: shape.dropped_log_lines,
   config_invalid: shape.config_invalid.optional(),
   stale: shape.stale,
+  serving: shape.serving.optional().catch(undefined),
   sync_fault: TEXT.nullable(),
   delays_ms: shape.delays_ms.optional(),
   slow: shape.slow.optional(),

@@ -27,13 +27,20 @@ const DOWN: ReadonlySet<unknown> = new Set([
   'ENOTFOUND',
 ]);
 
+/** Has the reason, from `servingOf`, for which a damaged node refuses a request. */
+export const SERVING_HEADER = 'X-Metad-Serving';
+
+const REPAIRING: Silence = { cause: 'failed', detail: 'its state is damaged', damage: 'repairing' };
+const QUARANTINED: Silence = { cause: 'failed', detail: 'it is in quarantine', damage: 'quarantined' };
 /**
- * The errors with which a damaged member refuses to give its status, by their message. Its credentials are in the
- * damaged state, so it accepts only the cluster token.
+ * The reasons for which a damaged member refuses to give its status. Its credentials are in the damaged state, so it
+ * accepts only the cluster token. Members up to release 0.9.0 send only a message.
  */
 const REFUSALS = new Map<unknown, Silence>([
-  [DAMAGED, { cause: 'failed', detail: 'its state is damaged', damage: 'repairing' }],
-  [DAMAGED_IN_QUARANTINE, { cause: 'failed', detail: 'it is in quarantine', damage: 'quarantined' }],
+  ['damaged', REPAIRING],
+  ['quarantined', QUARANTINED],
+  [DAMAGED, REPAIRING],
+  [DAMAGED_IN_QUARANTINE, QUARANTINED],
 ]);
 
 type StatusOutcome = { readonly status: MemberStatus } | Silence;
@@ -169,7 +176,9 @@ async function readStatus(
     const text = await readStart(answer, MAX_STATUS_BYTES);
     if (answer.statusCode === 401)
       return token === null ? { cause: 'noToken' } : { cause: 'failed', detail: TOKEN_ADVICE };
-    const refusal = REFUSALS.get(answer.headers['x-metad-error']);
+    const refusal = REFUSALS.get(
+      answer.headers[SERVING_HEADER.toLowerCase()] ?? answer.headers['x-metad-error'],
+    );
     if (refusal !== undefined) return refusal;
     const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
     return isStatus(status)

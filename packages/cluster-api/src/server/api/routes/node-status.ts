@@ -1,5 +1,6 @@
 import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
 import { storedCredentials } from '@metad/metad-api';
+import { servingOf } from '@metad/metad-api/internal';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { findExposures } from '../../config/exposures.ts';
@@ -141,11 +142,17 @@ function optionalLogIdJson(logId: LogId | undefined): NodeStatus['last_applied']
   return logId === undefined || logId.index === 0 ? null : logIdJson(logId);
 }
 
+/** `proofAgeMs` is the age of the last successful read barrier. The probe `/current` uses the same barriers and limit. */
+export function isStale({ node, currentConfig }: Pick<StatusParts, 'node' | 'currentConfig'>): boolean {
+  return servingOf(node.state).state !== 'caughtUp' || node.proofAgeMs > staleAfterMs(currentConfig());
+}
+
 /** The fields for `metadctl check health`. */
 function healthOf(membership: Membership, parts: StatusParts) {
   const { node, learners } = parts;
   const { slowness } = parts.slownessWatch;
   const config = parts.currentConfig();
+  const serving = servingOf(node.state);
   const clusterTime = parts.now();
   const time = clusterTime ?? Date.now();
   const exposures = findExposures(config, {
@@ -160,9 +167,8 @@ function healthOf(membership: Membership, parts: StatusParts) {
     dropped_log_lines: droppedLogLines(),
     config_invalid: configOnDisk.isInvalid,
     exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),
-    // `proofAgeMs` is the age of the last successful read barrier. The probe `/current` uses the same barriers and the
-    // same limit.
-    stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
+    stale: isStale(parts),
+    serving: serving.reason ?? serving.state,
     sync_fault: parts.syncProbe.fault,
     delays_ms: parts.delayMeter.delays,
     slow: slowness && { cause: slowness.cause, delay_ms: slowness.delayMs, fastest_ms: slowness.fastestMs },

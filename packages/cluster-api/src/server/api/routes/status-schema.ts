@@ -184,6 +184,11 @@ const TYPED = {
   max_state_bytes: COUNT.describe(
     'The size limit of the replicated state that applies while this node is the leader (0 = no limit)',
   ),
+  serving: z
+    .enum(['caughtUp', 'lastKnown', 'quarantined', 'damaged', 'removed', 'noCluster', 'catchingUp'])
+    .describe(
+      'Whether the node serves reads: caughtUp, or lastKnown if it has found no leader since its start. Any other value is the reason why it refuses them',
+    ),
   stale: z
     .boolean()
     .describe(

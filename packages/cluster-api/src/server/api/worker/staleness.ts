@@ -1,4 +1,5 @@
 import type { MetadApps, Replica, ReplicaStatus } from '@metad/metad-api';
+import { servingOf } from '@metad/metad-api/internal';
 import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import type { Logger } from '../../process/logger.ts';
@@ -21,7 +22,14 @@ export function logStaleness(
   setInterval(() => {
     const status = replica.status();
     // A node that is stopping, damaged or quarantined, or has no cluster, serves nothing, and has logged why.
-    if (status.isStopping || status.damage || status.quarantine || status.memberHosts?.length === 0) return;
+    const { reason } = servingOf(status);
+    if (
+      status.isStopping ||
+      reason === 'damaged' ||
+      reason === 'quarantined' ||
+      status.memberHosts?.length === 0
+    )
+      return;
     const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
     if (cause === loggedCause) return;
     loggedCause = cause;

@@ -1,3 +1,4 @@
+import { servingOf } from '@metad/metad-api/internal';
 import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 import { isLargeCommand } from '../consensus/large-commands.ts';
@@ -110,9 +111,10 @@ export class CallRouter {
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
       if (signal?.aborted) return { type: 'refused', error: ABANDONED };
-      const { leader, term, isRemoved, damage } = node.state;
-      if (damage) return { type: 'refused', error: { type: 'noLink', message: DAMAGED } };
-      if (isRemoved) return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
+      const { leader, term } = node.state;
+      const { reason } = servingOf(node.state);
+      if (reason === 'damaged') return { type: 'refused', error: { type: 'noLink', message: DAMAGED } };
+      if (reason === 'removed') return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
       const remainingMs = deadline - runtime.now();
       const canSend = leader !== null && remainingMs > 0;
       const outcome = canSend ? await this.#send(call, leader, remainingMs, signal) : refusedWithoutLeader;

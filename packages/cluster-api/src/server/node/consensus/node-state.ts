@@ -1,4 +1,5 @@
 import type { BarrierOutcome } from '@metad/metad-api';
+import { NOT_SERVING, servingOf } from '@metad/metad-api/internal';
 import {
   compareLogId,
   type LogId,
@@ -228,17 +229,21 @@ function describeChange(last: NodeState, next: NodeState): string {
     return next.isRemoved ? 'removed from the cluster' : 'this node is a member of the cluster again';
   if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;
   if (last.caughtUp !== next.caughtUp) return 'caught up: serving reads';
-  if (next.showsLastState && !last.showsLastState)
+  if (servingOf(next).state === 'lastKnown' && servingOf(last).state !== 'lastKnown')
     return 'no leader found since this node started; serving its last known data, which may be stale';
   return `${next.role} in term ${next.term}`;
 }
 
-/** The message for clients of a removed node. */
-export const REMOVED = 'this node was removed from its cluster: ask another one';
-
-/** The messages for clients of a damaged node. Do not reword them: other nodes match them in member-statuses.ts. */
-export const DAMAGED = 'the state of this node is damaged and being repaired: ask another one';
+/** The messages for clients. Do not reword those about damage: nodes up to release 0.9.0 match them. */
+export const REMOVED = NOT_SERVING.removed;
+export const DAMAGED = NOT_SERVING.damaged;
 export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: ask another one';
+
+/** Returns why a running node cannot pass a read barrier, however long it waits, or null. */
+export function findOutage(state: NodeState): string | null {
+  const { reason } = servingOf(state);
+  return reason === 'damaged' || reason === 'removed' ? NOT_SERVING[reason] : null;
+}
 
 /** The message for the operator of a removed node. */
 export function removalMessage(node: NodeId, isLeftBehind = false): string {

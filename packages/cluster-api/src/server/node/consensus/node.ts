@@ -26,7 +26,7 @@ import { Driver } from './driver.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
 import type { NodeOptions } from './node-options.ts';
-import { DAMAGED, type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
+import { DAMAGED, findOutage, type NodeState, type StateListener, StateTracker } from './node-state.ts';
 import { PeerEvents } from './peer-events.ts';
 import { Proposals } from './proposals.ts';
 import { Proposer } from './proposer.ts';
@@ -396,8 +396,8 @@ export class Node {
   /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
   readBarrier(): Promise<BarrierOutcome> {
     if (this.isStopped) return unavailable(`this node is ${this.state.quarantine ?? 'stopping'}`);
-    if (this.state.damage !== null) return unavailable(DAMAGED);
-    return this.state.isRemoved ? unavailable(REMOVED) : this.#barrier();
+    const outage = findOutage(this.state);
+    return outage === null ? this.#barrier() : unavailable(outage);
   }
 
   #barrier(): Promise<BarrierOutcome> {

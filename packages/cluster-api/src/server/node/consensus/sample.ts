@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Store } from '@metad/kv-store';
+import { servingOf } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { supportedLevels } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
@@ -71,12 +72,12 @@ function nodeGauges({ node, store, transport, config }: SampleSources): Reading[
     [
       'metad_caught_up',
       '1 once this node has caught up with the cluster after starting, else 0.',
-      node.state.caughtUp,
+      servingOf(node.state).state === 'caughtUp',
     ],
     [
       'metad_shows_last_state',
       '1 on a node that has found no leader since its start and serves its local, possibly stale data, else 0.',
-      node.state.showsLastState,
+      servingOf(node.state).state === 'lastKnown',
     ],
     ['metad_raft_voters', 'Members that vote.', voters],
     ['metad_raft_learners', 'Members that receive the log and do not vote.', nodes.size - voters],

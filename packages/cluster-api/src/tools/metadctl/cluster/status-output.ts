@@ -187,6 +187,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
       ...(isStale && isServing(member) && !isStuck({ status }) ? ['stale'] : []),
+      ...(status.serving === 'lastKnown' ? ['serves its last known data'] : []),
       ...(awaitsSnapshot(member, view) ? ['waiting for a snapshot'] : []),
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(slowNote === null ? [] : [slowNote]),

@@ -6,6 +6,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts';
+import { servingOf } from '../../serving.ts';
 import type { ManageParts } from '../base/common.ts';
 
 /** Renders the metrics of the node. */
@@ -116,18 +117,16 @@ export const HEALTH = createRoute({
 
 /** Returns the reasons why the node is not ready. The list is empty if the node is ready. */
 function reasonsAgainst(replica: Replica): string[] {
-  const { hasLeader, caughtUp, isStopping, isStuck, damage, quarantine, removal, waitsFor, lackOfRoom } =
-    replica.status();
+  const status = replica.status();
+  const { hasLeader, isStopping, isStuck, lackOfRoom } = status;
+  const serving = servingOf(status);
   return [
     ...(isStopping ? ['this node is stopping'] : []),
     ...(isStuck ? ['the consensus thread is stuck'] : []),
-    ...(quarantine ? [`this node is ${quarantine}`] : []),
-    ...(damage ? [`this node is waiting for a repair, because ${damage}`] : []),
-    ...(removal ? [removal] : []),
-    ...(waitsFor ? [waitsFor] : []),
+    ...(serving.state === 'unavailable' && serving.detail ? [serving.detail] : []),
     ...(lackOfRoom ? [`this node is falling behind: ${lackOfRoom}`] : []),
     ...(hasLeader ? [] : ['no leader is known']),
-    ...(caughtUp ? [] : ['this node has not caught up']),
+    ...(serving.state === 'caughtUp' ? [] : ['this node has not caught up']),
   ];
 }
 

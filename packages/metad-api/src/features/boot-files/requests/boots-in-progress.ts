@@ -1,7 +1,8 @@
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import type { Problem } from '../../../core/http/problem.ts';
+import { refusesStale } from '../../../core/http/stale.ts';
 import type { Arrival } from '../../../core/metadata/admission.ts';
-import { type FreshnessResult, refusesStale } from '../../../core/read/freshness.ts';
+import type { FreshnessResult } from '../../../core/read/freshness.ts';
 import { type Clock, Deadlines, type Timed } from '../../../core/wait/deadlines.ts';
 
 const FIRST_FILE = /^\/openstack\/[^/]+\/meta_data\.json$/;

@@ -114,7 +114,11 @@ async function poll(
   const { clock, freshness, historyWaits } = parts;
   // The middleware responds to a request whose credential is revoked. Its wait must end then, as after a disconnect.
   const done = new AbortController();
-  request.http.onDone(() => done.abort());
+  const unsubscribe = request.http.onGone(() => done.abort());
+  request.http.onDone(() => {
+    unsubscribe();
+    done.abort();
+  });
   const waiter = { claimant: request.http.claimant, signal: done.signal, scope: query.scope };
   const endsAt = clock.now() + waitMs;
   for (let answer = await readPage(request, query, parts); ; ) {
