@@ -147,7 +147,7 @@ describe('a client that is not a peer', () => {
       /^HTTP\/1.1 401 Unauthorized\r\n(.*\r\n)*x-metad-challenge: /,
     );
     expect(await upgrade('websocket')).toMatch(
-      /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/4, metad-peer\/3, metad-peer\/2/,
+      /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/5, metad-peer\/4, metad-peer\/3, metad-peer\/2/,
     );
     expect(await upgrade('metad-peer/999')).toMatch(
       /upgrade the older one, through an intermediate release if necessary\n$/,
