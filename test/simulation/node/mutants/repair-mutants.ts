@@ -67,7 +67,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     name: 'suspended-node-serves',
     story: 'A node whose state is set aside goes on passing read barriers.',
     file: 'consensus/node.ts',
-    edits: [{ from: 'if (this.state.damage !== null) return unavailable(DAMAGED);', to: '' }],
+    edits: [{ from: 'findOutage(this.state)', to: 'findOutage({ ...this.state, damage: null })' }],
     seed: 45,
   },
   {
