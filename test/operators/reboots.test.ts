@@ -121,7 +121,9 @@ describe('a VM that runs before its registration', () => {
       `  metadctl host add web ${NIC} --instance-id ${VM_UUID} --cloud-init FILE\nThen reboot`,
     );
     await site.must(`host add other 10.0.0.1 --instance-id ${VM_UUID}`);
-    expect(await site.must('requests --unknown')).toContain(`host add web ${NIC} --cloud-init FILE\n`);
+    expect(await site.must('requests --unknown')).toMatch(
+      /an existing host has the VM's UUID.* metadctl host show other\./,
+    );
     await site.must('host remove other --yes', 'host add web 10.0.0.1');
     expect(await site.must('requests --unknown')).toContain(`existing host: metadctl host add web ${NIC}\n`);
   });
