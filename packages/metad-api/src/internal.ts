@@ -30,7 +30,7 @@ export { NodeExchange, resetConnection } from './core/http/node-http.ts';
 export { headerOf } from './core/http/node-request.ts';
 export { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from './core/http/observer.ts';
 export { isAmong, PrefixSet } from './core/http/prefix-set.ts';
-export { CLIENT_GONE, INTERNAL_ERROR, isShedWrite, shedWrite } from './core/http/problem.ts';
+export { INTERNAL_ERROR, isShedWrite, shedWrite } from './core/http/problem.ts';
 export { readRange } from './core/http/range.ts';
 export { readBody } from './core/http/read-body.ts';
 export { MAX_PARSED_BYTES, MAX_SENT_BYTES } from './core/http/transfers.ts';

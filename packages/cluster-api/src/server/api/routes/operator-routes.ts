@@ -159,6 +159,9 @@ function callRoutes(app: PortApp, run: RunTask): void {
     });
     addRoute(app, route, async (c) => {
       const call = { ...c.req.valid('json'), ...conditionOf(c.req.valid('header')) };
+      // This call is always refused, and its error is more useful to a client that has half-closed its connection.
+      if (call.type === 'changeMembership' && call.voters.length === 0)
+        return respond(c, await run({ type: 'call', call }));
       return respond(c, await whileConnected(c.var.http, (signal) => run({ type: 'call', call }, signal)));
     });
   };
