@@ -1,3 +1,5 @@
+import { connect } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
@@ -102,6 +104,16 @@ test('a paused node does not start the change of a client that has left', async 
   await settle();
   expect(await roles()).toEqual({ 4: 'learner', 5: 'learner' });
 });
+
+test.for(['1.0', '1.1'])(
+  'a client of HTTP/%s that closes only its sending half gets its change and the response',
+  async (protocol) => {
+    const socket = connect({ host: '127.0.0.1', port: cluster.node(2).ports.cluster });
+    socket.end(`POST /remove-learner HTTP/${protocol}\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n4`);
+    expect(await textOf(socket)).toMatch(/^HTTP\/1\.1 200 OK\r\n.*\r\n\r\n\{"Ok":/s);
+    expect(await roles()).toEqual({ 4: 'none', 5: 'learner' });
+  },
+);
 
 test('a transfer to a paused voter does not take effect when the voter resumes', async () => {
   const { current_term } = (await cluster.metrics(1)).Ok;

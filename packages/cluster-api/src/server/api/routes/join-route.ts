@@ -89,7 +89,7 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
     const joining = headers[JOIN] ?? '';
     if (joining === '')
       return respond(c, unauthorized(`expected ${JOIN}: [ID, "HOST:PORT"] of the node that joins`));
-    const result = await whileConnected(http, (signal) => addLearner(joining, router, signal));
+    const result = await whileConnected(c, (signal) => addLearner(joining, router, signal));
     // The signature covers all x-metad headers of the response. The request id is one of them, and is added later.
     const answered = { [JOINED]: 'reason' in result ? 'no' : 'yes', [REQUEST_ID]: exchange.requestId };
     const { [REQUEST_ID]: _, ...signed } = sign(answered);

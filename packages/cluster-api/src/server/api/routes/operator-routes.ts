@@ -159,10 +159,7 @@ function callRoutes(app: PortApp, run: RunTask): void {
     });
     addRoute(app, route, async (c) => {
       const call = { ...c.req.valid('json'), ...conditionOf(c.req.valid('header')) };
-      // This call is always refused, and its error is more useful to a client that has half-closed its connection.
-      if (call.type === 'changeMembership' && call.voters.length === 0)
-        return respond(c, await run({ type: 'call', call }));
-      return respond(c, await whileConnected(c.var.http, (signal) => run({ type: 'call', call }, signal)));
+      return respond(c, await whileConnected(c, (signal) => run({ type: 'call', call }, signal)));
     });
   };
   add('/add-learner', 'Add a node that receives the log but does not vote', LEARNER, ([node, addr]) => ({
@@ -210,7 +207,7 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
       addresses: c.req.valid('json'),
       ...conditionOf(c.req.valid('header')),
     } as const;
-    return respond(c, await whileConnected(c.var.http, () => run(task)));
+    return respond(c, await whileConnected(c, () => run(task)));
   });
   const found = createRoute({
     method: 'post',
@@ -293,7 +290,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
         headers: {},
       });
     const task = { type: 'backup', consistency: query.consistency } as const;
-    return respond(c, await whileConnected(http, (signal) => run(task, signal)));
+    return respond(c, await whileConnected(c, (signal) => run(task, signal)));
   });
 }
 
