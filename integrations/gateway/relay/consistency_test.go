@@ -86,8 +86,11 @@ func TestTheGatewayFallsBackToTheNewestState(t *testing.T) {
 	g.send(get("/", `If-None-Match: "6"`)).expect(503, "no quorum")
 	for _, value := range []string{"1", strings.Repeat("1", 2*maxBufferedBytes)} {
 		envelope := `{"version":5,"stale":%s,"value":"` + value + `"}`
-		b.onGuest(withBarrier(confirmed(200, fmt.Sprintf(envelope, "false"), versionHeader, "5", "X-Metad-Envelope", "true"), failedBarrier))
-		g.send(get("/")).expectMark(fmt.Sprintf(envelope, "true "), "true")
+		b.onGuest(withBarrier(confirmed(200, fmt.Sprintf(envelope, "false"), versionHeader, "5", "X-Metad-Envelope", "true", "ETag", `"5.json"`), failedBarrier))
+		marked := g.send(get("/")).expect(200, fmt.Sprintf(envelope, "true ")).Header
+		equal(t, marked.Get(staleHeader), "true")
+		equal(t, marked.Get("ETag"), `"05.json"`)
+		g.send(get("/", `If-None-Match: "06.json"`)).expect(503, "no quorum")
 	}
 	a.onGuest(withBarrier(at(6), hang))
 	b.onGuest(hang)

@@ -113,6 +113,10 @@ func (r *response) markStale() error {
 	if r.Header["X-Metad-Envelope"] == nil {
 		return nil
 	}
+	// Like the nodes, give a stale envelope its own ETag, so that a later 304 cannot confirm it.
+	if tag, isStrong := strings.CutPrefix(r.Header.Get("Etag"), `"`); isStrong {
+		r.Header.Set("Etag", `"0`+tag)
+	}
 	start := r.body
 	if !r.isBuffered {
 		start = make([]byte, 64)

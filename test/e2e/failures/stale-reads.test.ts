@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { json, send } from '../../harness/http.ts';
+import { json, send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 const cluster = useCluster();
@@ -55,6 +55,8 @@ test('every port marks or refuses local reads while the node is stale, and no ET
   await expectStale();
   const stale = await envelope(current.headers.etag);
   expect(json(stale)).toMatchObject({ stale: true });
+  // Gateways of all releases read the version from this form.
+  expect(stale.headers.etag).toBe(`"0${versionOf(stale)}.json"`);
   expect(await envelope(stale.headers.etag)).toMatchObject({
     status: 304,
     headers: { etag: stale.headers.etag },

@@ -9,8 +9,17 @@ export function etagOf(version: Version, format: Format): string {
   return `"${version}.${format}"`;
 }
 
-/** Ends the ETag of an envelope with `"stale":true`, whose bytes differ from those of a current one. */
-export const STALE_ETAG_END = '.stale"';
+/**
+ * The ETag of an envelope with `"stale":true`, whose bytes differ from those of a current one. The mark is a zero before
+ * the version, because the nodes and gateways of all releases still read the version from such an ETag.
+ */
+export function staleEtagOf(etag: string): string {
+  return `"0${etag.slice(1)}`;
+}
+
+export function hasStaleEtag(header: string): boolean {
+  return /"0\d/.test(header);
+}
 
 /** An ETag of metad that a client sent. */
 interface Etag {
@@ -31,7 +40,7 @@ type EtagList =
 const MAX_HEADER_LENGTH = 8192;
 /** RFC 9110, section 8.8.3: visible ASCII characters except the quote, and bytes above 0x7f. */
 const TAG = /^(?:W\/)?"([\x21\x23-\x7e\x80-\xff]*)"$/;
-const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?(?:\.stale)?$/;
+const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
 const FORMATS: Readonly<Record<string, Format>> = { text: 'text', json: 'json', yaml: 'yaml' };
 
 /** Parses a list of ETags. A weak ETag is treated like a strong one, because the version identifies the content. */

@@ -77,7 +77,7 @@ export function readMinVersion(
 ): Checked<Version | null> {
   const text = query?.get('min_version') ?? null;
   const asked = readVersion(text);
-  if (text !== null && asked === null && !/^0*$/.test(text)) {
+  if (text !== null && isMistakenVersion(text)) {
     return refuse(
       badOption('min_version', `${JSON.stringify(text)} is not a version; pass a positive integer`),
     );

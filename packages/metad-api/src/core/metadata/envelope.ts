@@ -1,5 +1,5 @@
 import type { Answer, Body } from '../http/answer.ts';
-import { STALE_ETAG_END } from '../http/etag.ts';
+import { staleEtagOf } from '../http/etag.ts';
 import { ENVELOPE_HEADER } from '../http/headers.ts';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
 import { STATUS_OF } from '../http/problem.ts';
@@ -24,8 +24,7 @@ export function inEnvelope(
 ): Answer {
   const { status, version } = answer;
   const { ETag } = answer.headers;
-  const headers =
-    stale && ETag ? { ...answer.headers, ETag: ETag.slice(0, -1) + STALE_ETAG_END } : answer.headers;
+  const headers = stale && ETag ? { ...answer.headers, ETag: staleEtagOf(ETag) } : answer.headers;
   const isMissing = status === STATUS_OF.notFound;
   if (status === 304 && stale) {
     const { wire: _, ...unprepared } = answer;

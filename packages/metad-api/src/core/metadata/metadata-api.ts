@@ -2,7 +2,7 @@ import { ROOT } from '@metad/kv-store';
 import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
-import { STALE_ETAG_END } from '../http/etag.ts';
+import { hasStaleEtag } from '../http/etag.ts';
 import { createCrossOrigin } from '../http/headers.ts';
 import { type Form, negotiate, prefersEvents } from '../http/negotiate.ts';
 import type { Observer } from '../http/observer.ts';
@@ -280,7 +280,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { request, copy } = read.response;
     // An ETag has only a version, so it must not confirm a copy whose cursor is in doubt.
     if (etagVersion === null || copy?.cursor) return this.#read(read, read.response);
-    const isHeldStale = request.header('if-none-match')?.includes(STALE_ETAG_END) === true;
+    const isHeldStale = hasStaleEtag(request.header('if-none-match') ?? '');
     if (read.hasEnvelope && etagVersion !== 'any' && isHeldStale !== read.response.isStale)
       return this.#read(read, read.response);
     const ifNew = (answer: Answer): Answer =>
