@@ -11,6 +11,8 @@ export interface Request {
   readonly body?: string | Buffer | undefined;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Only the start of a longer body is kept. */
+  readonly maxBytes?: number | undefined;
   /** Called when the whole request has been passed to the kernel. */
   readonly onSent?: (() => void) | undefined;
 }
@@ -42,7 +44,7 @@ export function send(request: Request): Promise<Reply> {
       localAddress: request.from,
     };
     const outgoing = http.request({ ...options, ...(signal && { signal }) }, (incoming) => {
-      collect(incoming).then(resolve, reject);
+      collect(incoming, request.maxBytes).then(resolve, reject);
     });
     outgoing.setTimeout(timeoutMs, () => {
       outgoing.destroy(new Error(`${method} ${path} on port ${port}: no answer within ${timeoutMs} ms`));
@@ -53,9 +55,13 @@ export function send(request: Request): Promise<Reply> {
   });
 }
 
-async function collect(incoming: http.IncomingMessage): Promise<Reply> {
+async function collect(incoming: http.IncomingMessage, maxBytes = Number.POSITIVE_INFINITY): Promise<Reply> {
   const chunks: Buffer[] = [];
-  for await (const chunk of incoming) chunks.push(chunk);
+  let bytes = 0;
+  for await (const chunk of incoming) {
+    if (bytes < maxBytes) chunks.push(chunk);
+    bytes += chunk.length;
+  }
   return {
     status: incoming.statusCode ?? 0,
     headers: incoming.headers,

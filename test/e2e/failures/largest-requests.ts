@@ -132,5 +132,6 @@ export function sendLarge(ports: Readonly<Record<LargeRequest['port'], number>>,
     headers: { Accept: 'application/json', ...headers },
     body: JSON.stringify(body),
     timeoutMs: 600_000,
+    maxBytes: 16 * MIB,
   });
 }
