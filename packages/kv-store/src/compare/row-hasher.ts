@@ -1,4 +1,5 @@
 import type { Worker } from 'node:worker_threads';
+import { noteReader } from '../files/large-files.ts';
 import { StoreError } from '../files/store-error.ts';
 import { markHandled, startWorker } from '../files/worker.ts';
 import type { HashMessage } from './hash-worker.ts';
@@ -32,6 +33,7 @@ export class RowHasher {
     this.#running?.abort();
     const thread = this.#takeIdle();
     this.#running = thread;
+    noteReader(stateFile, thread.ended);
     thread.begin(stateFile);
     return { pinned: thread.pinned, result: thread.result };
   }

@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { removeFile } from './large-files.ts';
 import { isSystemError, namingFile, namingFileAsync, StoreError } from './store-error.ts';
 
 /**
@@ -126,7 +127,7 @@ export function removeDurably(file: string): void {
 
 /** Removes a database with its side files. Missing files are ignored. */
 export function removeDatabase(file: string): void {
-  namingFile(file, () => rmSync(file, { force: true }));
+  namingFile(file, () => removeFile(file));
   removeSideFiles(file);
 }
 
@@ -144,7 +145,7 @@ export function watchDatabase(file: string): () => string | null {
 /** Removes the files that SQLite keeps beside a database. SQLite would otherwise treat them as part of a new main file. */
 export function removeSideFiles(file: string): void {
   namingFile(file, () => {
-    for (const suffix of ['-wal', '-shm', '-journal']) rmSync(file + suffix, { force: true });
+    for (const suffix of ['-wal', '-shm', '-journal']) removeFile(file, suffix);
   });
 }
 
