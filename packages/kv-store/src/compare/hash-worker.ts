@@ -1,19 +1,12 @@
 // The thread of a RowHasher. It hashes one state and exits, because a thread can't raise its priority again.
 
-import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
-import { type JobResult, runJob } from '../files/worker.ts';
+import { type JobResult, lowerPriority, runJob } from '../files/worker.ts';
 import { hashState, type RowHash } from './row-hash.ts';
 
 export type HashMessage = { readonly type: 'ready' | 'pinned' } | JobResult<RowHash>;
 
 const post = (message: HashMessage) => parentPort?.postMessage(message);
-
-/** Only Linux has a priority for each thread. Elsewhere the whole node would slow down. */
-function lowerPriority(): void {
-  const low = constants.priority.PRIORITY_BELOW_NORMAL;
-  if (process.platform === 'linux' && getPriority() < low) setPriority(low);
-}
 
 parentPort?.once('message', (stateFile: string) => {
   const onPinned = () => {

@@ -1,3 +1,4 @@
+import { constants, getPriority, setPriority } from 'node:os';
 import { extname } from 'node:path';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { StoreError, type StoreErrorCode } from './store-error.ts';
@@ -34,6 +35,15 @@ export function runJob<T>(job: () => T): JobResult<T> {
     if (!(error instanceof StoreError)) throw error;
     return { type: 'failed', code: error.code, message: error.message, damagedFile: error.damagedFile };
   }
+}
+
+/**
+ * Lowers the priority of the calling worker, for a job that all nodes run at the same time. Only Linux has a priority
+ * for each thread. Elsewhere the whole node would slow down.
+ */
+export function lowerPriority(): void {
+  const low = constants.priority.PRIORITY_BELOW_NORMAL;
+  if (process.platform === 'linux' && getPriority() < low) setPriority(low);
 }
 
 /** By default V8 lets the young generation of a busy thread grow to 192 MiB. */
