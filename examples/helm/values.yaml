@@ -36,6 +36,8 @@ voters:
   storageClass: ""
   # The data directory on the volume. Only a restore needs another one.
   directory: metad
+  # Whether the pods only mount their volumes, without starting metad. This is for a recovery.
+  paused: false
   # How long the cluster's DNS may answer with the old address of a pod. A restarted voter is not ready before that.
   dnsCacheSeconds: 30
   # Enough memory for 10,000 hosts. See docs/operations/sizing.md.

@@ -76,6 +76,15 @@ describe('the chart', await needs('helm'), () => {
     ]);
   });
 
+  test('paused voters do not start metad, and are not restarted', async () => {
+    const [learner, voter] = (await podsWith('voters.paused=true,settings.xff=true')).map(
+      (pod) => pod.containers[0],
+    );
+    expect(voter.command).toContain('/usr/lib/metad/lib/node');
+    expect([voter.args, voter.startupProbe, voter.livenessProbe]).toEqual([undefined, undefined, undefined]);
+    expect(learner).toMatchObject({ args: ['--xff=true'], livenessProbe: {} });
+  });
+
   test('can leave the ids to the platform', async () => {
     const pods = await podsWith('platformAssignsIds=true');
     expect(JSON.stringify(pods)).not.toMatch(/runAsUser|runAsGroup|"fsGroup"/);

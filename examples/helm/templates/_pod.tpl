@@ -51,9 +51,11 @@ volumes:
 {{- $values := .root.Values -}}
 name: metad
 image: {{ required "image: name the image that you built from release/container/Containerfile" $values.image | quote }}
-{{- with $values.settings }}
+{{- if .role.paused }}
+command: [/usr/bin/tini, --, /usr/lib/metad/lib/node, --eval, "setInterval(() => {}, 1e9)"]
+{{- else if $values.settings }}
 args:
-  {{- range $name, $value := . }}
+  {{- range $name, $value := $values.settings }}
   {{- include "metad.checkSetting" $name }}
   - {{ printf "--%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
   {{- end }}
@@ -73,6 +75,7 @@ volumeMounts:
   {{- if $values.extraSecret }}
   - { name: extra, mountPath: /etc/metad/extra, readOnly: true }
   {{- end }}
+{{- if not .role.paused }}
 # /health needs no quorum, so no node is restarted for the failure of others. A start may take ten minutes.
 startupProbe:
   httpGet: { path: /health, port: manage, scheme: {{ .scheme }} }
@@ -84,6 +87,7 @@ livenessProbe:
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 6
+{{- end }}
 {{- end }}
 
 {{/* Of a container. Takes a role. */}}

@@ -11,6 +11,7 @@ import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/com
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { METADCTL, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { WriteStream } from '../../harness/write-stream.ts';
 
@@ -135,12 +136,18 @@ describe('a node with secrets', () => {
     expect(ran).toMatchObject({ code: 1, output: expect.stringContaining('admin') });
   });
 
+  test('a bundle can go to standard output', () => {
+    const args = [METADCTL, 'debug', '-', '--duration', '100ms', ...as(token)];
+    const input = execFileSync(process.execPath, args, { env: testEnvironment({}), stdio: 'pipe' });
+    expect(execFileSync('tar', ['-tz'], { input, encoding: 'utf8' })).toContain('/node-1/process.json\n');
+  });
+
   test('invalid arguments are refused', async () => {
     const existing = save('precious');
     for (const [code, text, ...args] of [
       [4, 'already exists', existing],
       [1, 'cannot write', `${existing}.missing/bundle.tar.gz`],
-      [2, 'name of a file', '-'],
+      [2, 'name of a file', 'folder/'],
       [2, '--duration', '--duration', '61s'],
     ] as const)
       expect(await metadctl('debug', ...args, ...as(token))).toEqual({

@@ -18,6 +18,8 @@ const LOG_FIELDS: Allowlist = {
 /** Log lines with these openings consist only of metad's own words and numbers. */
 const FIXED_MESSAGE =
   /^the feature level stays at |^this node is stale: (?:it has (?:a|no) leader|its consensus thread)/;
+/** This fatal message is metad's own. Like other messages, it is cut off where its details begin. */
+const QUARANTINE = /^this node is quarantined, because /;
 /** The part of an audited path that has no names in it. */
 const ROUTE = /^\/v1\/(?:cluster\/)?[a-z-]+/;
 const NETWORK_ERROR =
@@ -40,7 +42,9 @@ export function recentLog(): { readonly time: string }[] {
   return lines.map((line) => {
     const { err, ...fields } = JSON.parse(line);
     // These messages come from Node.js or from an arbitrary error, so even their first words could be data.
-    if (fields.stream === 'stderr' || fields.level === 'fatal') fields.msg = OMITTED;
+    const isForeign =
+      fields.stream === 'stderr' || (fields.level === 'fatal' && !QUARANTINE.test(fields.msg));
+    if (isForeign) fields.msg = OMITTED;
     const shown = redact(fields, LOG_FIELDS);
     if (FIXED_MESSAGE.test(fields.msg)) shown.msg = fields.msg;
     if (fields.reason) shown.reason = NETWORK_ERROR.exec(fields.reason)?.[0] ?? OMITTED;

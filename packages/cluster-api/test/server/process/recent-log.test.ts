@@ -33,6 +33,12 @@ test('omits unknown text fields, binary data, error messages and standard error'
   });
 });
 
+test('keeps the cause of a quarantine', () => {
+  const cause = "this node is quarantined, because the leader's log contradicts committed entry 12";
+  logger.fatal(`${cause}: swordfish`);
+  expect(recentLog().at(-1)).toMatchObject({ msg: `${cause} [omitted]` });
+});
+
 test('keeps causes and routes, but not the names in them', () => {
   logger.info(
     'the feature level stays at 8, although this node allows 9: node 3 runs a release that supports only levels up to 8',

@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, loadavg, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRoute } from '@hono/zod-openapi';
@@ -86,13 +87,24 @@ async function diagnose(replica: ChannelReplica, durationMs: number, signal: Abo
   return jsonAnswer({ Ok: { id: replica.status().id, process: facts, http, ...fromConsensus } });
 }
 
+/** The CPU quota of this process's container, in CPUs. `availableParallelism` can miss it, and has no fractions. */
+export function cpuLimit(cgroups = '/sys/fs/cgroup'): number {
+  // Version 2 of cgroups has the first file, and version 1 has the other two.
+  const files = ['cpu.max', 'cpu/cpu.cfs_quota_us', 'cpu/cpu.cfs_period_us'].map(
+    (name) => `${cgroups}/${name}`,
+  );
+  const texts = files.filter((file) => existsSync(file)).map((file) => readFileSync(file, 'utf8'));
+  const [quota = 0, period = 0] = texts.join(' ').split(/\s+/).map(Number);
+  return quota > 0 && period > 0 ? quota / period : Infinity;
+}
+
 function describeProcess(): object {
   return {
     release: PACKAGE_VERSION,
     nodejs: process.version,
     platform: `${process.platform}-${process.arch}`,
     uptime_seconds: process.uptime(),
-    cpus: availableParallelism(),
+    cpus: Math.min(availableParallelism(), cpuLimit()),
     load_average: loadavg(),
     rss_bytes: process.memoryUsage.rss(),
     memory_limit_bytes: Math.min(process.constrainedMemory() || totalmem(), totalmem()),

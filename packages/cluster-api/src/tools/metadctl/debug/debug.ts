@@ -1,13 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { accessSync, constants, lstatSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { isatty } from 'node:tty';
 import { writeDurably } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
+import { openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { duration, PROFILE_MS } from '../../../common/values/values.ts';
 import { listNodes } from '../../shared/cluster-view.ts';
 import { plural, printable } from '../../shared/text.ts';
+import { withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
@@ -35,7 +39,7 @@ const DEFAULT_ADVICE = 'Check that the node is running and reachable, and read t
 /** `debug` contacts only `--endpoints`, so the admin token never goes to an address that a node has reported. */
 export function debugCommand(options: ProgramOptions): Command {
   return manageCommand('debug', 'Write a support bundle with diagnostics of each node in --endpoints.')
-    .argument('[file]', 'Archive to create. Default: metad-debug-TIME.tar.gz')
+    .argument('[file]', 'Archive to create, or - for standard output. Default: metad-debug-TIME.tar.gz')
     .addOption(
       new Option('--duration <time>', 'How long to record the CPU profiles, from 100ms to 1m')
         .argParser(flagParser(duration(PROFILE_MS)))
@@ -71,9 +75,15 @@ async function writeBundle(
   );
   const { gzipSync } = await import('node:zlib');
   const archive = gzipSync(tar([[`${name}/manifest.json`, json(manifest)], ...entries], time));
+  const reached = `${nodes.filter(hasFiles).length} of ${plural(nodes.length, 'endpoint')}`;
+  if (file === '-') {
+    const output = writerOf(await openOutput(file, session.signal));
+    await withFileErrors('standard output', () => pipeline([archive], output));
+    process.stderr.write(`Wrote a bundle with data from ${reached}.\n`);
+    return;
+  }
   const part = join(dirname(file), `.metad-debug-${randomUUID()}`);
   writing(file, () => writeDurably(file, archive, { replaces: false, part }));
-  const reached = `${nodes.filter(hasFiles).length} of ${plural(nodes.length, 'endpoint')}`;
   session.show(
     { file, ...manifest },
     {
@@ -130,7 +140,13 @@ function findProblems(nodes: readonly Collected[], quotesErrors: boolean): strin
 
 /** Fails before the nodes are profiled if the file cannot be created. */
 function checkTarget(file: string): void {
-  if (file === '' || file === '-' || file.endsWith('/'))
+  if (file === '-' && isatty(1))
+    throw new CommandError(
+      'standard output is a terminal; redirect it, as in metadctl debug - > bundle.tar.gz',
+      EXIT.usage,
+    );
+  if (file === '-') return;
+  if (file === '' || file.endsWith('/'))
     throw new CommandError('expected the name of a file, such as bundle.tar.gz', EXIT.usage);
   if (writing(file, () => lstatSync(file, { throwIfNoEntry: false })))
     throw conflict(`${file} already exists; choose another file name`);

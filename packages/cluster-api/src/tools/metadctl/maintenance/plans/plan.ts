@@ -36,6 +36,7 @@ export function changeable(survey: Survey, address: string, change: Change = {})
   if (!node.hasToken || !node.hasAuthority)
     throw conflict(
       `${address} has a node that does not use the token and the CA in ${survey.keys}. If that directory is an old copy, use the current key directory. ` +
+        `If you have rotated the cluster token, write the new token to ${survey.keys}/cluster-token. ` +
         `If you don't need the node, stop it, and move ${SETTINGS_DIR} and its data in ${DATA_DIR} away`,
     );
   return node;
