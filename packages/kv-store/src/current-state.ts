@@ -42,6 +42,8 @@ export class CurrentState {
   #state: StateMachine;
   #aside: Aside | null;
   #hasCheckpointThread = false;
+  /** See `StateMachine.retire`. */
+  readonly #retired: (() => void)[] = [];
   /**
    * The number of the newest state file. A number is never reused, because a thread may still be closing the earlier
    * file of that name.
@@ -72,6 +74,11 @@ export class CurrentState {
   startCheckpoints(): void {
     this.#hasCheckpointThread = true;
     this.#state.startCheckpoints();
+  }
+
+  /** Releases this process's locks on the replaced states. Call it when no thread reads them anymore. */
+  releaseReplaced(): void {
+    for (const release of this.#retired.splice(0)) release();
   }
 
   /** Turns a snapshot into the next state file. If that fails, the snapshot is gone. */
@@ -173,7 +180,7 @@ export class CurrentState {
     if (this.#aside === null) {
       const { file, state } = createPlaceholder(this.#options.dataDir, positionOf(this.#state));
       // Closing cancels a large job, and does not throw the state's earlier error again.
-      this.#state.close();
+      this.#retired.push(this.#state.retire());
       this.#state = state;
       this.#aside = { reason, placeholderFile: file };
     } else this.#aside = { ...this.#aside, reason };
@@ -207,7 +214,7 @@ export class CurrentState {
   }
 
   #use(state: StateMachine): void {
-    this.#state.close();
+    this.#retired.push(this.#state.retire());
     this.#state = state;
     this.#aside = null;
     this.#options.onStep('switched');

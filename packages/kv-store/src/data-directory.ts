@@ -1,8 +1,7 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { LogId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { decodePosition, type PositionRow, READ_POSITION } from './apply/tables/position.ts';
 import {
   type Aside,
   createPlaceholder,
@@ -24,16 +23,26 @@ import {
 import {
   DAMAGED_LOG_ADVICE,
   isCausedByContent,
+  isLocked,
   namingFile,
   REBUILD_ADVICE,
   StoreError,
 } from './files/store-error.ts';
+import {
+  appliedAtStop,
+  checkLogSinceStop,
+  forgetLastStop,
+  type LastStop,
+  readLastStop,
+  refuseLostLog,
+} from './last-stop.ts';
 import { LogStore } from './log/log-store.ts';
 import { canRepair, contradiction, remember } from './remembered.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
 import { type SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
-import { checkSeal } from './state/position-seal.ts';
+import { checkSeal, readPosition } from './state/position-seal.ts';
 import { StateMachine } from './state/state-machine.ts';
+import { describeWriteLock } from './state/write-lock.ts';
 import { COPY_PART } from './state-copy.ts';
 
 /**
@@ -92,11 +101,15 @@ export function openFiles(
     onStep,
   }: { readonly repairs: boolean; readonly onStep: (step: SnapshotStep | KeepStep) => void },
 ): OpenFiles {
-  const log = LogStore.open(join(dataDir, 'log.db'));
+  refuseLostLog(dataDir);
+  const stop = readLastStop(dataDir);
+  const log = LogStore.open(join(dataDir, 'log.db'), stop?.committed);
   try {
     const snapshots = SnapshotStore.open(join(dataDir, 'snapshots'), onStep);
-    const { state, aside } = openOrSetAside({ dataDir, log, snapshots }, repairs && canRepair(log));
+    const { state, aside } = openOrSetAside({ dataDir, log, snapshots, stop }, repairs && canRepair(log));
     try {
+      checkLogSinceStop(dataDir, log, stop);
+      if (aside === null && state.applied.index < appliedAtStop(stop, log)) forgetLastStop(dataDir);
       if (aside === null) remember(log, state);
       removeUnusedStates(dataDir, { log, aside }, onStep);
       removeDatabase(join(dataDir, COPY_PART));
@@ -120,6 +133,7 @@ interface Directory {
   readonly dataDir: string;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
+  readonly stop: LastStop | null;
 }
 
 function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles, 'state' | 'aside'> {
@@ -131,8 +145,7 @@ function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles,
   } catch (error) {
     if (!repairs || !isCausedByContent(error)) throw error;
     // A repair trusts the log. So these checks throw again if the log, and not the state, was the cause.
-    const applied = readApplied(stateFile);
-    if (applied !== null) checkLogHas(dataDir, log, applied);
+    withApplied(stateFile, (applied) => applied && checkLogHas(dataDir, log, applied));
     checkSnapshot(directory);
     // Creates an empty state file if it is missing. Otherwise a crash during the repair could leave only a later state,
     // which looks like an older log.db: see `checkNoLaterState`.
@@ -145,7 +158,7 @@ function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles,
 }
 
 function openChecked(directory: Directory, stateFile: string): StateMachine {
-  const { dataDir, log, snapshots } = directory;
+  const { dataDir, log, snapshots, stop } = directory;
   const { lastingDamage } = log.repairRecord;
   if (lastingDamage !== null) {
     const advice = 'start the node in its cluster, so that it can repair itself';
@@ -155,7 +168,7 @@ function openChecked(directory: Directory, stateFile: string): StateMachine {
     );
   }
   if (!existsSync(stateFile) && log.compacted.index > 0) restoreLostState(stateFile, log, snapshots);
-  const state = openState(stateFile, log, snapshots);
+  const state = unlessStale(stateFile, appliedAtStop(stop, log), () => openState(stateFile, log, snapshots));
   try {
     checkTogether(dataDir, log, state);
     checkSnapshot(directory);
@@ -166,21 +179,40 @@ function openChecked(directory: Directory, stateFile: string): StateMachine {
   }
 }
 
-/** Returns the last applied entry of a damaged state, or null if the stored position may be damaged too. */
-function readApplied(stateFile: string): LogId | null {
+/**
+ * Calls `open`, unless the state's write-ahead log reverts it to before the last stop. Only some pages would be old, so
+ * replaying the log would not give the right rows.
+ */
+function unlessStale<T>(stateFile: string, appliedAtStop: number, open: () => T): T {
+  const wal = `${stateFile}-wal`;
+  if (appliedAtStop === 0 || !statSync(wal, { throwIfNoEntry: false })?.size) return open();
+  return withApplied(stateFile, (applied) => {
+    if (applied === null || applied.index >= appliedAtStop) return open();
+    const what = `${wal} is older than the node's last stop, so it is left over from an earlier copy of this directory`;
+    throw new StoreError('damaged', `${what}; remove that file, and start the node again`);
+  });
+}
+
+/**
+ * Passes the last applied entry of a state to `use`, or null if the stored position may be damaged. The connection is
+ * read-only, so it runs no checkpoint. It stays open meanwhile, so that SQLite recovers the write-ahead log only once.
+ */
+export function withApplied<T>(stateFile: string, use: (applied: LogId | null) => T): T {
+  let db: Database.Database | undefined;
+  let applied: LogId | null;
   try {
-    const db = new Database(stateFile, { readonly: true, fileMustExist: true });
-    try {
-      const row = db.prepare<[], PositionRow>(READ_POSITION).raw().get();
-      if (row === undefined) return null;
-      const position = decodePosition(row);
-      checkSeal(stateFile, db, position);
-      return position.applied;
-    } finally {
-      db.close();
-    }
+    db = new Database(stateFile, { readonly: true, fileMustExist: true });
+    const position = readPosition(stateFile, db);
+    checkSeal(stateFile, db, position);
+    applied = position.applied;
   } catch {
-    return null;
+    // Opening the state for writing reports the damage.
+    applied = null;
+  }
+  try {
+    return use(applied);
+  } finally {
+    db?.close();
   }
 }
 
@@ -228,6 +260,7 @@ function openState(stateFile: string, log: LogStore, snapshots: SnapshotStore): 
   try {
     return StateMachine.open(stateFile);
   } catch (error) {
+    if (isLocked(error)) throw new StoreError('busy', describeWriteLock(stateFile), { cause: error });
     const isDamaged = error instanceof StoreError && error.code === 'damaged';
     if (!isDamaged || !isRestorable(log, snapshots)) throw error;
     const remove = `or remove ${stateFile} and ${stateFile}-wal and start again`;

@@ -96,6 +96,7 @@ export {
   writeDurably,
 } from './files/durable-file.ts';
 export { replayDirectory } from './replay-directory.ts';
+export { readSurvivor, type Survivor } from './snapshots/snapshot-manifest.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export { isDecodable } from './state/large-jobs.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';

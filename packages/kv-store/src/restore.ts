@@ -46,7 +46,7 @@ export interface RestorePlan {
 }
 
 /** Files of a node in its data directory, complete or not. */
-const NODE_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$)/;
+const NODE_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$|last-stop\.json$)/;
 
 /** The first version of a restored state. `before` is the version of the backup. */
 export function versionAfterRestore(before: Version): Version {

@@ -24,6 +24,7 @@ import {
 } from './data-directory.ts';
 import { createDirectory, removeDatabase, syncFileAsync } from './files/durable-file.ts';
 import { StoreError, unlessFull } from './files/store-error.ts';
+import { forgetLastStop, recordStop } from './last-stop.ts';
 import { RESERVED_WAL_BYTES } from './log/log-schema.ts';
 import type { LogStore } from './log/log-store.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
@@ -49,6 +50,11 @@ export interface StoreOptions {
    * @internal
    */
   readonly repairs?: boolean;
+  /**
+   * Whether the store starts empty if its log is gone. That is safe only for a node that never votes.
+   * @internal
+   */
+  readonly mayLoseLog?: boolean;
 }
 
 /** The part of a Ready (the output of one round of raft-core) that is written to the disk. */
@@ -65,6 +71,7 @@ export class Store {
   #settingAside = new AbortController();
   /** The number of backups and copies of the state that are being written. */
   #runningBuilds = 0;
+  #isClosed = false;
   #copy: StateCopy | 'building' | null = null;
 
   private constructor(
@@ -83,9 +90,10 @@ export class Store {
   /** Opens a data directory, or creates it. Locks it until `close`. Throws a StoreError. */
   static open(
     dataDir: string,
-    { onStep = () => undefined, cacheBytes, repairs = false }: StoreOptions = {},
+    { onStep = () => undefined, cacheBytes, repairs = false, mayLoseLog = false }: StoreOptions = {},
   ): Store {
     createDirectory(resolve(dataDir));
+    if (mayLoseLog && !existsSync(join(dataDir, 'log.db'))) forgetLastStop(dataDir);
     return new Store(dataDir, openFiles(dataDir, { repairs, onStep }), onStep, cacheBytes);
   }
 
@@ -363,19 +371,24 @@ export class Store {
   removeReplacedStates(): void {
     if (this.snapshots.isBuilding || this.#copy !== null) return;
     removeUnusedStates(this.#dataDir, { log: this.log, aside: this.#current.aside }, this.#onStep);
+    this.#current.releaseReplaced();
     this.#onStep('replacedRemoved');
   }
 
   /** Terminates the worker threads, writes the commit index that is still in memory, and unlocks the directory. */
   close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.snapshots.close();
     try {
       this.dropCopy();
+      this.#current.releaseReplaced();
       this.state.close();
     } finally {
       // Must come last, because the log has the lock on the directory.
       this.log.close();
     }
+    recordStop(this.#dataDir, this.log, this.damage === null ? this : null);
   }
 
   #takeReceived(last: LogId): { readonly file: string; readonly last: LogId } {

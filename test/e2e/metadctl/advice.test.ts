@@ -92,11 +92,13 @@ test('a write without a quorum, a dead node and https:// on a plain port each ge
 
 test('the advice for a lost majority recovers the data of the surviving node', async () => {
   const { output } = await run('check', 'health');
-  expect(output).toContain('first back up a surviving node with metadctl backup FILE --local');
+  expect(output).toContain('save the newest data with metadctl backup FILE --from_survivors URL...');
   expect(output).not.toMatch(/(member|cluster) replace/);
   const folder = cluster.scratch('backups');
   const file = `${folder}/survivor.backup`;
-  expect(await ok('backup', file, '--local')).toContain('If the quorum is lost, this is expected');
+  expect(await ok('backup', `${file}.local`, '--local')).toContain('If the quorum is lost, this is expected');
+  const url = `http://127.0.0.1:${cluster.node(1).ports.manage}`;
+  expect(await ok('backup', file, '--from_survivors', url)).toContain('may be missing');
   expect(await metadctlFailure('cluster', 'restore', file, '--dir', folder)).toContain('metadctl restore');
   await cluster.stop(1);
   const { dataDir, addr } = cluster.node(1);

@@ -14,6 +14,7 @@ export {
   ONE_RESTORE_ADVICE,
   QUARANTINE_FILE,
   QuarantineError,
+  readQuarantineCause,
   refuseQuarantined,
   restoreFrom,
 } from './node/membership/data-directory.ts';

@@ -39,6 +39,11 @@ export class Checkpoints {
     return this.#readStatus()[1];
   }
 
+  /** How many pages of the WAL are already copied. */
+  get copiedPages(): number {
+    return this.#readStatus()[2];
+  }
+
   #readStatus(): WalRow {
     const row = this.#status.get() ?? [0, 0, 0];
     // After all pages were copied, the next write restarts the WAL from its beginning.
@@ -55,7 +60,8 @@ export class Checkpoints {
   run(): boolean {
     const [, pages, copied] = this.#passive.get() ?? [0, 0, 0];
     this.#attemptedPages = pages;
-    return copied === pages;
+    // Both are -1 while another connection runs a checkpoint.
+    return pages >= 0 && copied === pages;
   }
 
   /**

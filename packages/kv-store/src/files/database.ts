@@ -79,6 +79,20 @@ export function openForReading(
   );
 }
 
+/** Opens another writing connection to a database that this process has open, and passes it to `use`. */
+export function openAgain<T>(file: string, options: ConnectionOptions, use: (db: Database.Database) => T): T {
+  return namingFile(file, () => {
+    const db = new Database(file, { fileMustExist: true, timeout: options.busyTimeoutMs });
+    try {
+      setPragmas(db, ...options.pragmas);
+      return use(db);
+    } catch (error) {
+      db.close();
+      throw error;
+    }
+  });
+}
+
 /** Throws a StoreError `locked` if another connection has an exclusive lock on the database. Changes no file. */
 export function refuseLocked(file: string): void {
   let db: Database.Database | undefined;

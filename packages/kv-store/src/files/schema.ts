@@ -60,8 +60,7 @@ export function findSchemaDamage(db: Database.Database, format: Schema, schema =
   if (db.pragma(`${schema}.quick_check(sqlite_schema)`, { simple: true }) !== 'ok')
     return 'a page of its SQLite schema is corrupt';
   const rows = readSchema(db, schema);
-  // SQL ignores the case of a name, but queries of the schema do not.
-  if (rows.some(({ type, name, tbl_name }) => /[A-Z]/.test(`${type}${name}${tbl_name}`)))
+  if (rows.some((row) => hasFlippedCase(row, rows)))
     return 'a table or index name in its SQLite schema is corrupt';
   for (const [name, own] of ownDefinitions(db, format, schema)) {
     const sql = rows.find((row) => row.name === name)?.sql;
@@ -71,6 +70,20 @@ export function findSchemaDamage(db: Database.Database, format: Schema, schema =
       return `its SQL definition of ${name} differs from the expected schema`;
   }
   return null;
+}
+
+/**
+ * SQL ignores the case of a name, but queries of the schema do not. An operator's own table or index may have capital
+ * letters, which its definition then has too.
+ */
+function hasFlippedCase({ type, name, tbl_name, sql }: SchemaRow, rows: readonly SchemaRow[]): boolean {
+  if (!/[A-Z]/.test(`${type}${name}${tbl_name}`)) return false;
+  const unquoted = (text: unknown) => String(text).replace(/["'`]/g, '');
+  const isDefined =
+    sql === null
+      ? String(name).startsWith(`sqlite_autoindex_${tbl_name}_`)
+      : unquoted(sql).includes(unquoted(name));
+  return /[A-Z]/.test(type) || !isDefined || !rows.some((table) => table.name === tbl_name);
 }
 
 /** Splits a definition at its commas, without comments, spaces and the layout. */

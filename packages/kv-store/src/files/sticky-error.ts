@@ -1,4 +1,4 @@
-import { isFull, namingFile, namingFileAsync } from './store-error.ts';
+import { isFull, isLocked, namingFile, namingFileAsync } from './store-error.ts';
 
 /**
  * Keeps the first error of a file and throws it again on every later call. After a failed write neither SQLite's view
@@ -28,15 +28,15 @@ export class StickyError {
   }
 
   /**
-   * Like `run`, for a transaction: `full` is thrown but not kept, because SQLite has rolled back everything. Do not use
-   * this for a sync, because it is unknown what a failed sync has left on the disk.
+   * Like `run`, for a transaction: `full` and `locked` are thrown but not kept, because SQLite has written nothing. Do
+   * not use this for a sync, because it is unknown what a failed sync has left on the disk.
    */
   attempt<T>(transaction: () => T): T {
     if (this.#error !== null) throw this.#error;
     try {
       return namingFile(this.#file, transaction);
     } catch (error) {
-      if (!isFull(error)) this.#error = error;
+      if (!isFull(error) && !isLocked(error)) this.#error = error;
       throw error;
     }
   }
@@ -56,7 +56,7 @@ export class StickyError {
     try {
       return await namingFileAsync(this.#file, transaction);
     } catch (error) {
-      if (!isFull(error)) this.#error ??= error;
+      if (!isFull(error) && !isLocked(error)) this.#error ??= error;
       throw error;
     }
   }

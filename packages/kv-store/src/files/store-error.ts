@@ -3,6 +3,8 @@ import Database from 'better-sqlite3';
 export type StoreErrorCode =
   /** Another process uses the data directory. */
   | 'locked'
+  /** Another process, such as the `sqlite3` shell, holds the write lock of the state. The open can be tried again. */
+  | 'busy'
   /** A file is corrupt, truncated, or does not belong with the other files in its directory. */
   | 'damaged'
   /** A file was written by a newer release. */
@@ -84,6 +86,10 @@ export function unlessFull<T>(action: () => T, otherwise: T): T {
 
 export function isFull(error: unknown): error is StoreError & { readonly code: 'full' } {
   return error instanceof StoreError && error.code === 'full';
+}
+
+export function isLocked(error: unknown): error is StoreError {
+  return error instanceof StoreError && error.code === 'locked';
 }
 
 /**

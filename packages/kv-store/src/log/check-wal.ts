@@ -1,9 +1,9 @@
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { refuseLocked } from '../files/database.ts';
-import { damagedError, namingFile } from '../files/store-error.ts';
+import { damagedError, namingFile, StoreError } from '../files/store-error.ts';
 import { FRAME_HEADER_BYTES, SALT_BYTES, WAL_HEADER_BYTES, WAL_SALT_OFFSET } from '../files/wal-files.ts';
-import { syncedFramesIn } from './sync-marks.ts';
+import { marksIn } from './sync-marks.ts';
 
 // The format is described at https://www.sqlite.org/fileformat2.html#the_write_ahead_log.
 const HEADER_CHECKSUM_OFFSET = 24;
@@ -15,36 +15,53 @@ const FRAMES_PER_READ = 64;
 
 /**
  * Throws a StoreError if SQLite's recovery would discard frames that a sync mark proves to have been synced. An invalid
- * frame without such proof is a torn write. Changes no file. Call it before SQLite opens the log, because SQLite
- * silently stops at the first invalid frame, and later overwrites or deletes the rest.
+ * frame without such proof is a torn write. Also throws for a stale file (see last-stop.ts). Changes no file.
+ * Call it before SQLite opens the log, because SQLite silently stops at the first invalid frame, and later overwrites or deletes the rest.
  */
-export function checkWal(logFile: string): void {
+export function checkWal(logFile: string, committedAtStop = 0): void {
   const wal = `${logFile}-wal`;
-  const { intact, synced } = countWalFrames(wal);
-  if (synced <= intact) return;
+  const counts = countWalFrames(wal, committedAtStop);
+  const { intact, synced } = counts;
+  const isStale = isFromBefore(counts, committedAtStop);
+  if (synced <= intact && !isStale) return;
   // The file of a running node may have changed while it was read.
   refuseLocked(logFile);
+  if (isStale)
+    throw new StoreError(
+      'damaged',
+      `${wal} is older than the node's last stop, so it is left over from an earlier copy of this directory; remove all files that end in -wal there, and start the node again`,
+    );
   throw damagedError(
     wal,
     `${synced} frames were synced to this SQLite write-ahead log, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
     'do not delete the file. If the other voters have a quorum, replace this node. Otherwise, or on a single node, ' +
-      `save the remaining data with metadctl backup FILE --from_data_dir ${dirname(logFile)}, and restore that backup. ` +
-      'See "A damaged log" in docs/operations/incidents.md',
+      `save the remaining data with metadctl backup FILE --from_data_dir ${dirname(logFile)}. ` +
+      'Do that on every node, choose among those files with metadctl backup NEW_FILE --from_survivors FILE..., and restore the result. See "A damaged log" in docs/operations/incidents.md',
   );
+}
+
+/** Whether a WAL is from before a stop with this commit index. The marks in every later WAL have at least that index. */
+export function isFromBefore({ committed }: FrameCounts, committedAtStop: number): boolean {
+  return committed > 0 && committed < committedAtStop;
 }
 
 interface FrameCounts {
   readonly intact: number;
   readonly synced: number;
+  /** The highest commit index that was found in the sync marks of intact frames; 0 if there is none. */
+  readonly committed: number;
 }
 
-/** The file is damaged if more frames were synced than are intact. A missing file has no frames. */
-export function countWalFrames(wal: string): FrameCounts {
-  if (!existsSync(wal)) return { intact: 0, synced: 0 };
+/**
+ * The file is damaged if more frames were synced than are intact. A missing file has no frames. Intact frames are
+ * searched for sync marks until one has the commit index `enough`.
+ */
+export function countWalFrames(wal: string, enough = 0): FrameCounts {
+  if (!existsSync(wal)) return { intact: 0, synced: 0, committed: 0 };
   return namingFile(wal, () => {
     const handle = openSync(wal, 'r');
     try {
-      return countFrames(handle);
+      return countFrames(handle, enough);
     } finally {
       closeSync(handle);
     }
@@ -52,7 +69,7 @@ export function countWalFrames(wal: string): FrameCounts {
 }
 
 /** Counts the frames before the first invalid frame, and searches the remaining frames for sync marks. */
-function countFrames(handle: number): FrameCounts {
+function countFrames(handle: number, enough: number): FrameCounts {
   const header = Buffer.alloc(WAL_HEADER_BYTES);
   readSync(handle, header);
   const checksum = new WalChecksum();
@@ -63,19 +80,20 @@ function countFrames(handle: number): FrameCounts {
   // A header of zeros has a valid checksum.
   const isSaltKnown = isHeaderValid && headerSalt !== 0n;
   let isIntact = isSaltKnown;
-  let [intact, synced] = [0, 0];
+  let [intact, synced, committed] = [0, 0, 0];
   for (const frame of readFrames(handle)) {
     const salt = frame.readBigUInt64BE(FRAME_SALT_OFFSET);
     // Other frames are reserved space, or were checkpointed before SQLite last restarted the file.
     const isCurrent = isSaltKnown ? salt === headerSalt : salt !== 0n;
     isIntact &&= isCurrent && checksum.addFrame(frame).matches(frame, FRAME_CHECKSUM_OFFSET);
     if (isIntact) intact += 1;
-    else if (isCurrent) {
-      const saltBytes = frame.subarray(FRAME_SALT_OFFSET, FRAME_SALT_OFFSET + SALT_BYTES);
-      synced = Math.max(synced, syncedFramesIn(frame.subarray(FRAME_HEADER_BYTES), saltBytes));
-    }
+    if (!isCurrent || (isIntact && committed >= enough)) continue;
+    const saltBytes = frame.subarray(FRAME_SALT_OFFSET, FRAME_SALT_OFFSET + SALT_BYTES);
+    const marks = marksIn(frame.subarray(FRAME_HEADER_BYTES), saltBytes);
+    if (isIntact) committed = Math.max(committed, marks.committed);
+    else synced = Math.max(synced, marks.frames);
   }
-  return { intact, synced };
+  return { intact, synced, committed };
 }
 
 /**

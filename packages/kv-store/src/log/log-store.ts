@@ -88,8 +88,8 @@ export class LogStore implements LogReader {
   readonly #commit: Database.Transaction<(batch: LogBatch, extra: ExtraRows, committed?: LogIndex) => void>;
   readonly #purge: Database.Transaction<(upTo: LogIndex, limits: PurgeLimits) => boolean>;
   readonly #error: StickyError;
-  /** The commit index that the table `hard_state` had when the log was opened. */
-  readonly #committedAtOpen: LogIndex;
+  /** The commit index that the table `hard_state` had when the log was opened, or that `close` has written. */
+  #savedCommitted: LogIndex;
   #hardState: HardState;
   /** The last mark that `saveSyncMark` wrote. */
   #idleMark: Buffer | null = null;
@@ -122,7 +122,7 @@ export class LogStore implements LogReader {
     });
     this.#purge = db.transaction((upTo, limits) => purgeFirst(this.#statements, upTo, limits));
     const { hardState, compacted } = this.#rows.hardState();
-    this.#committedAtOpen = hardState.committed;
+    this.#savedCommitted = hardState.committed;
     const committed = this.#marks.readCommitted(hardState.committed);
     this.#hardState = { ...hardState, committed };
     this.#compacted = compacted;
@@ -135,8 +135,8 @@ export class LogStore implements LogReader {
    * Opens the log, or creates it. Locks the file until `close`, or until the process ends. Syncs everything in the log
    * first: the last process may have been killed between a write and its sync, or its sync may have failed.
    */
-  static open(file: string): LogStore {
-    checkWal(file);
+  static open(file: string, committedAtStop = 0): LogStore {
+    checkWal(file, committedAtStop);
     const db = openForWriting(file, LOG_FORMAT, LOG_CONNECTION);
     const wal = new WalSync(file);
     try {
@@ -153,6 +153,11 @@ export class LogStore implements LogReader {
 
   get hardState(): HardState {
     return this.#hardState;
+  }
+
+  /** @internal */
+  get savedCommitted(): LogIndex | null {
+    return this.#error.hasFailed ? null : this.#savedCommitted;
   }
 
   /** The last compacted entry; ZERO_LOG_ID if there is none. */
@@ -441,9 +446,9 @@ export class LogStore implements LogReader {
     if (!this.#db.open) return;
     try {
       const { committed } = this.#hardState;
-      if (committed > this.#committedAtOpen && !this.#error.hasFailed) {
+      if (committed > this.#savedCommitted && !this.#error.hasFailed) {
         const batch = { entries: [], hardState: this.#hardState, sync: true };
-        unlessFull(() => this.#commitSynced(batch, {}), undefined);
+        if (unlessFull(() => this.#commitSynced(batch, {}), null) !== null) this.#savedCommitted = committed;
       }
     } finally {
       this.#wal.close();

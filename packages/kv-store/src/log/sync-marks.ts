@@ -66,13 +66,15 @@ export class SyncMarks {
   }
 }
 
-/** The highest number of synced frames that a mark in this page records for this salt; 0 if there is no such mark. */
-export function syncedFramesIn(page: Buffer, salt: Buffer): number {
-  let frames = 0;
+/** The highest number of synced frames and the highest commit index in this page's marks for this salt; 0 without one. */
+export function marksIn(page: Buffer, salt: Buffer): { readonly frames: number; readonly committed: number } {
+  let [frames, committed] = [0, 0];
   for (let at = page.indexOf(salt); at !== -1; at = page.indexOf(salt, at + 1)) {
-    if (startsWithMark(page.subarray(at))) frames = Math.max(frames, page.readUInt32BE(at + FRAMES_OFFSET));
+    if (!startsWithMark(page.subarray(at))) continue;
+    frames = Math.max(frames, page.readUInt32BE(at + FRAMES_OFFSET));
+    committed = Math.max(committed, page.readDoubleBE(at + COMMITTED_OFFSET));
   }
-  return frames;
+  return { frames, committed };
 }
 
 function startsWithMark(bytes: unknown): bytes is Buffer {

@@ -59,6 +59,23 @@ export interface SnapshotOrigin {
   readonly cluster: string | null;
   /** See `SnapshotManifest.confirmedBy`. Empty by default. */
   readonly confirmedBy?: readonly number[];
+  /** @internal */
+  readonly survivor?: Survivor;
+}
+
+/**
+ * What is known about a backup that was created from the data directory of a stopped node.
+ * @internal
+ */
+export interface Survivor {
+  readonly node: number | null;
+  /** The later versions come from log entries that the node did not know to be committed. */
+  readonly committedVersion: number;
+  readonly isLogDamaged: boolean;
+  /** Whether the node was quarantined because the other voters had lost entries that it had committed. */
+  readonly hasLostWrites: boolean;
+  /** Why the data must not be chosen automatically. */
+  readonly doubt: 'damaged' | 'invited' | null;
 }
 
 export const CREATE_MANIFEST = `
@@ -74,6 +91,9 @@ export const CREATE_MANIFEST = `
 /** A JSON list of node ids. Earlier releases ignore this column, so the format stays the same. */
 const ADD_CONFIRMED_BY = `ALTER TABLE ${MANIFEST_TABLE} ADD COLUMN confirmed_by TEXT`;
 
+/** A `Survivor` as JSON. Only such backups have this column, and earlier releases ignore it. */
+const ADD_SURVIVOR = `ALTER TABLE ${MANIFEST_TABLE} ADD COLUMN survivor TEXT`;
+
 const CHECKSUM_BYTES = 32;
 
 interface ManifestRow {
@@ -82,12 +102,13 @@ interface ManifestRow {
   readonly cluster: string | null;
   readonly checksum: Buffer;
   readonly confirmed_by?: string;
+  readonly survivor?: string;
 }
 
 /**
  * Turns a copy of a state into a snapshot: writes the manifest, then the checksum. Nobody else may have the file open.
  */
-export function sealSnapshot(file: string, { cluster, confirmedBy = [] }: SnapshotOrigin): void {
+export function sealSnapshot(file: string, { cluster, confirmedBy = [], survivor }: SnapshotOrigin): void {
   // The checksum is stored in the file that it covers. Random bytes are written in its place first, so that its offset
   // can be found by searching for them.
   const placeholder = randomBytes(CHECKSUM_BYTES);
@@ -97,8 +118,10 @@ export function sealSnapshot(file: string, { cluster, confirmedBy = [] }: Snapsh
     setPragmas(db, ...SCRATCH_PRAGMAS);
     db.exec(CREATE_MANIFEST);
     db.exec(ADD_CONFIRMED_BY);
-    const insert = `INSERT INTO ${MANIFEST_TABLE} SELECT 1, ?, feature_level, ?, ?, ? FROM state`;
-    db.prepare(insert).run(SNAPSHOT_FORMAT, cluster, placeholder, JSON.stringify(confirmedBy));
+    if (survivor) db.exec(ADD_SURVIVOR);
+    const added = [confirmedBy, ...(survivor ? [survivor] : [])].map((value) => JSON.stringify(value));
+    const insert = `INSERT INTO ${MANIFEST_TABLE} SELECT 1, ?, feature_level, ?, ?, ${added.map(() => '?')} FROM state`;
+    db.prepare(insert).run(SNAPSHOT_FORMAT, cluster, placeholder, ...added);
   } finally {
     db.close();
   }
@@ -127,6 +150,14 @@ export function verifyBackup(file: string): SnapshotManifest {
   const manifest = verifySnapshot(file);
   withDatabase(file, (db) => checkPages(file, db, SNAPSHOT_FILE.advice));
   return manifest;
+}
+
+/** Returns null unless a verified backup was created from a data directory. */
+export function readSurvivor(file: string): Survivor | null {
+  const row = withDatabase(file, (db) =>
+    db.prepare<[], ManifestRow>(`SELECT * FROM ${MANIFEST_TABLE}`).get(),
+  );
+  return JSON.parse(row?.survivor ?? 'null');
 }
 
 /** The reason why a file can't be read; null if it can. SQLite's own error would not give the reason. */

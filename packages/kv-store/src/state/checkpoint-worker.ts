@@ -1,7 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import Database from 'better-sqlite3';
 import { Checkpoints } from '../files/checkpoint.ts';
-import { setPragmas } from '../files/pragmas.ts';
+import { openAgain } from '../files/database.ts';
 import { namingFile } from '../files/store-error.ts';
 import { runJob } from '../files/worker.ts';
 import type { CheckpointTask } from './state-checkpoints.ts';
@@ -11,17 +10,6 @@ import type { CheckpointTask } from './state-checkpoints.ts';
 /** Maximum number of checkpoints for one task. The writer adds pages meanwhile, so a few may always be left. */
 const MAX_ROUNDS = 3;
 
-/** Opens a connection of its own to the state. */
-function open(file: string): Checkpoints {
-  return namingFile(file, () => {
-    const db = new Database(file, { fileMustExist: true, timeout: 5000 });
-    setPragmas(db, 'synchronous = NORMAL');
-    // Do not wait for readers, because the writer would be blocked during that wait.
-    setPragmas(db, 'busy_timeout = 0');
-    return new Checkpoints(db);
-  });
-}
-
 /** Returns whether the task was completed: neither a reader nor the writer blocked it. */
 function run(task: CheckpointTask): boolean {
   return namingFile(file, () => {
@@ -30,6 +18,20 @@ function run(task: CheckpointTask): boolean {
   });
 }
 
+function close(closed: Int32Array): void {
+  db.close();
+  Atomics.store(closed, 0, 1);
+  Atomics.notify(closed, 0);
+}
+
 const file: string = workerData;
-const checkpoints = open(file);
-parentPort?.on('message', (task: CheckpointTask) => parentPort?.postMessage(runJob(() => run(task))));
+// Once open, the connection does not wait for readers, because the writer would be blocked during that wait.
+const pragmas = ['synchronous = NORMAL', 'busy_timeout = 0'] as const;
+const [db, checkpoints] = openAgain(
+  file,
+  { busyTimeoutMs: 5000, pragmas },
+  (opened) => [opened, new Checkpoints(opened)] as const,
+);
+parentPort?.on('message', (task: CheckpointTask) =>
+  typeof task === 'string' ? parentPort?.postMessage(runJob(() => run(task))) : close(task),
+);

@@ -1,6 +1,12 @@
 import type Database from 'better-sqlite3';
-import { checksumOfPosition, type Position } from '../apply/tables/position.ts';
-import { namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
+import {
+  checksumOfPosition,
+  decodePosition,
+  type Position,
+  type PositionRow,
+  READ_POSITION,
+} from '../apply/tables/position.ts';
+import { decoding, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 
 /*
  * A damaged position would mislead a node about its log and its peers, before a consistency check could detect the
@@ -15,6 +21,14 @@ import { namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts'
  * disk space.
  */
 export const DROP_SEAL = 'DROP VIEW IF EXISTS seal';
+
+/** Throws a StoreError `damaged` if the position is missing or invalid. */
+export function readPosition(file: string, db: Database.Database): Position {
+  const row = db.prepare<[], PositionRow>(READ_POSITION).raw().get();
+  if (row === undefined)
+    throw new StoreError('damaged', `${file} is damaged: it has no applied index; ${REBUILD_ADVICE}`);
+  return decoding(file, () => decodePosition(row));
+}
 
 /** Seals a state that is about to be closed. No seal is written if the disk is full or the file is damaged. */
 export function writeSeal(file: string, db: Database.Database, position: Position): void {

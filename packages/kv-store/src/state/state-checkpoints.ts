@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import type { Worker } from 'node:worker_threads';
 import type Database from 'better-sqlite3';
 import { Checkpoints } from '../files/checkpoint.ts';
+import { setPragmas } from '../files/pragmas.ts';
 import type { StickyError } from '../files/sticky-error.ts';
 import { isFull, StoreError, unlessFull } from '../files/store-error.ts';
 import { reserveFile } from '../files/wal-files.ts';
@@ -27,8 +28,20 @@ const LOW_DISK_WAL_BYTES = 2 * 1024 * 1024;
 /** On a disk with little free space, a checkpoint is due when the WAL file is half full. */
 const LOW_DISK_WAL_PAGES = 250;
 
-/** A task for the worker: run a checkpoint, or run a complete one and then truncate the WAL file. */
-export type CheckpointTask = 'checkpoint' | 'truncate';
+/** The worker truncates a WAL file of this size, because freeing that much disk space would block the writer. */
+const HUGE_WAL_BYTES = 256 * 1024 * 1024;
+
+/** An incomplete checkpoint is repeated after this time, even without writes, to notice when its reader has ended. */
+const RETRY_MS = 2000;
+/** A reader is considered to block the checkpoints if they have copied no page for this long. */
+const BLOCKED_AFTER_MS = 5000;
+const MAX_CLOSE_MS = 1000;
+
+/**
+ * A task for the worker: run a checkpoint, or run a complete one and then truncate the WAL file. An array tells the
+ * worker to close its connection, and then to set the first element.
+ */
+export type CheckpointTask = 'checkpoint' | 'truncate' | Int32Array;
 
 /**
  * Decides when state.db gets a checkpoint, and whether the writer or the worker runs it.
@@ -44,8 +57,13 @@ export class StateCheckpoints {
   #usesWorker = false;
   /** Started with the first checkpoint. */
   #worker: Worker | null = null;
-  /** Whether the worker is working on a task. */
-  #isWorkerBusy = false;
+  /** The task that the worker is working on. */
+  #task: CheckpointTask | null = null;
+  /** The connection's own `journal_size_limit`. */
+  readonly #sizeLimit: unknown;
+  /** Where the last checkpoints have stopped, and since when. Null after a complete checkpoint. */
+  #stall: { readonly copiedPages: number; readonly since: number; isLong: boolean } | null = null;
+  #retry: NodeJS.Timeout | undefined;
 
   /** `db` is the writer's connection. */
   constructor(file: string, db: Database.Database, error: StickyError) {
@@ -53,6 +71,7 @@ export class StateCheckpoints {
     this.#db = db;
     this.#error = error;
     this.#checkpoints = new Checkpoints(db);
+    this.#sizeLimit = db.pragma('journal_size_limit', { simple: true });
   }
 
   /**
@@ -61,6 +80,31 @@ export class StateCheckpoints {
    */
   useWorker(): void {
     this.#usesWorker = true;
+    // WriteLock waits instead, without blocking the thread.
+    setPragmas(this.#db, 'busy_timeout = 0');
+  }
+
+  /** The size of the WAL file while a long read transaction blocks its checkpoints; otherwise 0. */
+  get blockedBytes(): number {
+    return this.#stall?.isLong ? this.#walBytes : 0;
+  }
+
+  /** Whether the worker may hold the write lock. */
+  get isTruncating(): boolean {
+    return this.#task === 'truncate';
+  }
+
+  get #isWorkerBusy(): boolean {
+    return this.#task !== null;
+  }
+
+  get #walBytes(): number {
+    return statSync(`${this.#file}-wal`, { throwIfNoEntry: false })?.size ?? 0;
+  }
+
+  /** Whether a complete checkpoint would free disk space, because the WAL could be truncated after it. */
+  get isLong(): boolean {
+    return this.#checkpoints.pages * 4096 > LOW_DISK_WAL_BYTES;
   }
 
   /** Starts a checkpoint if one is due. Call it after each batch. If the disk is full, the pages stay in the WAL. */
@@ -87,18 +131,26 @@ export class StateCheckpoints {
     else if (bytes < LOW_DISK_WAL_BYTES) reserveFile(wal, LOW_DISK_WAL_BYTES);
   }
 
+  /** Waits for an idle worker to close its connection, so that the writer's is the last one, and empties the WAL. */
   close(): void {
+    clearTimeout(this.#retry);
+    if (this.#worker !== null && !this.#isWorkerBusy) {
+      const closed = new Int32Array(new SharedArrayBuffer(4));
+      this.#worker.postMessage(closed);
+      Atomics.wait(closed, 0, 0, MAX_CLOSE_MS);
+    }
     void this.#worker?.terminate();
   }
 
   #runIfDue(): void {
     if (!this.#usesWorker) this.#checkpoints.runBeyond(MAX_STATE_WAL_PAGES);
     else if (!this.#isWorkerBusy && this.#checkpoints.waitingPages >= MAX_STATE_WAL_PAGES)
-      this.#runInWorker('checkpoint');
+      this.#runInWorker(this.#walBytes > HUGE_WAL_BYTES ? 'truncate' : 'checkpoint');
   }
 
   #runInWorker(task: CheckpointTask): void {
-    this.#isWorkerBusy = true;
+    clearTimeout(this.#retry);
+    this.#task = task;
     this.#worker ??= this.#startWorker();
     this.#worker.postMessage(task);
   }
@@ -116,7 +168,8 @@ export class StateCheckpoints {
   }
 
   #noteFailure(error: unknown): void {
-    this.#isWorkerBusy = false;
+    this.#task = null;
+    this.#stall = null;
     // If the disk is full, the next batch tries again.
     if (this.#db.open && !isFull(error)) this.#error.note(error);
   }
@@ -128,15 +181,36 @@ export class StateCheckpoints {
    * worker's next checkpoint, unless the WAL is much too long.
    */
   #afterWorker(isComplete: boolean): void {
-    this.#isWorkerBusy = false;
+    this.#task = null;
     if (!this.#db.open) return;
-    this.#checkpoints.noteAttempt();
-    const limit = isComplete ? RESTART_WAL_PAGES : FORCED_RESTART_WAL_PAGES;
-    if (this.#checkpoints.pages < limit) return;
     try {
-      unlessFull(() => this.run(), undefined);
+      this.#checkpoints.noteAttempt();
+      const isStalled = this.#noteProgress(isComplete);
+      const isHuge = this.#walBytes > HUGE_WAL_BYTES;
+      setPragmas(this.#db, `journal_size_limit = ${isHuge ? -1 : this.#sizeLimit}`);
+      if (isHuge || this.#stall !== null)
+        this.#retry = setTimeout(
+          () => this.#runInWorker(isHuge ? 'truncate' : 'checkpoint'),
+          RETRY_MS,
+        ).unref();
+      const limit = isComplete ? RESTART_WAL_PAGES : FORCED_RESTART_WAL_PAGES;
+      // If the reader had just ended, this thread would have to copy all pages that it has blocked.
+      if (this.#checkpoints.pages >= limit && !isStalled) unlessFull(() => this.run(), undefined);
     } catch (error) {
       this.#error.note(error);
     }
+  }
+
+  /** Returns whether the checkpoint was blocked where the previous one had stopped. */
+  #noteProgress(isComplete: boolean): boolean {
+    const { pages, copiedPages } = this.#checkpoints;
+    if (isComplete || copiedPages === pages) {
+      this.#stall = null;
+      return false;
+    }
+    const now = performance.now();
+    if (this.#stall?.copiedPages !== copiedPages) this.#stall = { copiedPages, since: now, isLong: false };
+    this.#stall.isLong = now - this.#stall.since >= BLOCKED_AFTER_MS;
+    return this.#stall.since < now;
   }
 }

@@ -9,20 +9,18 @@ import {
   type StoredMembership,
   ZERO_LOG_ID,
 } from '@metad/raft-core';
-import Database from 'better-sqlite3';
+import type Database from 'better-sqlite3';
 import { CommandApplier, STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
 import type { AppliedBatch, Change } from '../apply/tables/change.ts';
 import {
   advance,
   checkKnownLevel,
-  decodePosition,
   type Effect,
   encodePosition,
   encodeProgress,
   type Position,
   type PositionRow,
-  READ_POSITION,
   SAVE_POSITION,
   SAVE_PROGRESS,
   UPGRADE_ADVICE,
@@ -39,19 +37,19 @@ import type { Command, WriteCommand, WriteResult } from '../commands/command.ts'
 import { decodeCommand, isSlowToDecode } from '../commands/command-codec.ts';
 import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
 import { type Version, version } from '../commands/version.ts';
-import { checkPages, limitCache, openForWriting } from '../files/database.ts';
+import { checkPages, limitCache, openAgain, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
 import { syncFile, syncFileAsync, watchDatabase } from '../files/durable-file.ts';
-import { setPragmas } from '../files/pragmas.ts';
 import { StickyError } from '../files/sticky-error.ts';
-import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
+import { isFull, isLocked, namingFile } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { readCommand } from './entry-command.ts';
 import { LargeJobs } from './large-jobs.ts';
-import { checkSeal, DROP_SEAL, writeSeal } from './position-seal.ts';
+import { checkSeal, DROP_SEAL, readPosition, writeSeal } from './position-seal.ts';
 import type { Preview, PreviewOptions } from './preview.ts';
 import { Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
+import { WriteLock } from './write-lock.ts';
 
 export interface AppliedEntries {
   /** For the readers on this node. */
@@ -76,7 +74,8 @@ export class StateMachine {
     (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
   >;
   readonly #settings: SettingsTable;
-  readonly #checkpoints: StateCheckpoints;
+  /** @internal */
+  readonly checkpoints: StateCheckpoints;
   readonly #size: DatabaseSize;
   /** Caches the used size of the file at an applied index, because callers read it often. */
   #used: { readonly index: number; readonly bytes: number } | null = null;
@@ -100,6 +99,8 @@ export class StateMachine {
   /** Whether this is a worker's connection. It runs no checkpoints: the connection of the consensus thread does. */
   readonly #isInWorker: boolean;
   readonly #largeJobs: LargeJobs;
+  /** @internal */
+  readonly writeLock: WriteLock;
   #previewer: Previewer | null = null;
   #position: Position;
   /** Whether the file may still have the seal from the last `close`. */
@@ -127,13 +128,14 @@ export class StateMachine {
     this.#commands = new CommandApplier(db, limits);
     this.#largeJobs = new LargeJobs(file, limits);
     this.#settings = new SettingsTable(db);
-    this.#checkpoints = new StateCheckpoints(file, db, this.#error);
+    this.checkpoints = new StateCheckpoints(file, db, this.#error);
+    this.writeLock = new WriteLock(file, db, this.#largeJobs, this.checkpoints);
     this.#size = new DatabaseSize(file, db);
     this.hasOldLayout = tablesInOldLayout(db).length > 0;
     this.#savePosition = db.prepare(SAVE_POSITION);
     this.#saveProgress = db.prepare(SAVE_PROGRESS);
     this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
-    this.#position = this.#readPosition();
+    this.#position = readPosition(this.#file, this.#db);
     this.#isSealed = checkSeal(file, db, this.#position);
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
     this.#walIndexHandle = isInWorker ? null : reserveWalIndex(file);
@@ -164,17 +166,7 @@ export class StateMachine {
    * meanwhile.
    */
   static openInWorker(file: string, limits: StateLimits): StateMachine {
-    return namingFile(file, () => {
-      const { busyTimeoutMs, pragmas } = STATE_WORKER_CONNECTION;
-      const db = new Database(file, { fileMustExist: true, timeout: busyTimeoutMs });
-      try {
-        setPragmas(db, ...pragmas);
-        return new StateMachine(file, db, limits, true);
-      } catch (error) {
-        db.close();
-        throw error;
-      }
-    });
+    return openAgain(file, STATE_WORKER_CONNECTION, (db) => new StateMachine(file, db, limits, true));
   }
 
   /** @internal */
@@ -281,11 +273,15 @@ export class StateMachine {
 
   /**
    * Applies the entries before the first large one, which may be none. An entry is large if it could block this thread for too
-   * long, alone or together with the entries before it: pass it to `applyLarge`. While a worker runs a preview, each entry is
-   * treated as large.
+   * long, alone or together with the entries before it: pass it to `applyLarge`. While a worker runs a preview, or another
+   * connection holds the write lock, each entry is treated as large.
    */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
-    if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
+    try {
+      if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
+    } catch (error) {
+      if (!isLocked(error)) throw error;
+    }
     return { batch: { applied: this.applied, version: this.version, changes: [] }, results: [] };
   }
 
@@ -294,8 +290,11 @@ export class StateMachine {
    * nothing else meanwhile. Rejects if the state is closed first; the next process then applies the entry. Rejects with
    * `full` if the disk is full; the entry can be applied again.
    */
-  async applyLarge(entry: Entry): Promise<AppliedEntries> {
-    this.#largeJobs.throwIfClosed();
+  applyLarge(entry: Entry): Promise<AppliedEntries> {
+    return this.writeLock.whenFree(() => this.#applyLarge(entry));
+  }
+
+  async #applyLarge(entry: Entry): Promise<AppliedEntries> {
     const [command, rows] = this.#error.run(() => this.#measure(entry, this.#position));
     if (command?.type === 'compareRows' && this.beforeComparison !== null) {
       await this.beforeComparison({ index: entry.index, trusted: command.trusted });
@@ -312,10 +311,10 @@ export class StateMachine {
     return await this.#error.attemptAsync(async () => {
       this.#isBehindWorker = true;
       const applied = await this.#largeJobs.run<AppliedEntries>({ entry });
-      this.#position = this.#readPosition();
+      this.#position = readPosition(this.#file, this.#db);
       this.#isBehindWorker = false;
       this.#recount();
-      this.#checkpoints.runIfDue();
+      this.checkpoints.runIfDue();
       return applied;
     });
   }
@@ -377,9 +376,9 @@ export class StateMachine {
     namingFile(file, () => this.#db.prepare('VACUUM INTO ?').run(file));
   }
 
-  /** From now on a worker thread runs the checkpoints, so that no batch waits for their syncs. */
+  /** From now on a worker thread runs the checkpoints, and this thread waits neither for their syncs nor for a lock. */
   startCheckpoints(): void {
-    this.#checkpoints.useWorker();
+    this.checkpoints.useWorker();
   }
 
   /** @deprecated Use `moveLog`. This runs a checkpoint whatever the number of pages. */
@@ -393,23 +392,31 @@ export class StateMachine {
    */
   moveLog(): void {
     // A worker that is writing would block this thread.
-    if (!this.#largeJobs.isRunning) this.#checkpoints.run();
+    if (!this.#largeJobs.isRunning) this.checkpoints.run();
   }
 
   /**
    * Keeps the write-ahead log short. Call it now and then while the disk has little space. Needs `startCheckpoints`.
    */
   shortenLog(): void {
-    if (!this.#largeJobs.isRunning) this.#checkpoints.fitLowDiskSize();
+    if (!this.#largeJobs.isRunning) this.checkpoints.fitLowDiskSize();
   }
 
   close(): void {
-    if (!this.#db.open) return;
+    this.retire()();
+  }
+
+  /**
+   * Closes the state. Call the result when no thread reads the file anymore: it releases the locks of all threads.
+   * @internal
+   */
+  retire(): () => void {
+    if (!this.#db.open) return () => undefined;
     this.#largeJobs.close();
-    this.#checkpoints.close();
+    this.checkpoints.close();
     if (this.#canSeal) writeSeal(this.#file, this.#db, this.#position);
     this.#db.close();
-    if (this.#walIndexHandle !== null) closeSync(this.#walIndexHandle);
+    return () => this.#walIndexHandle !== null && closeSync(this.#walIndexHandle);
   }
 
   /** After an error, or while a worker writes, the position in memory may not be the one in the file. */
@@ -423,7 +430,7 @@ export class StateMachine {
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
     this.#isSealed = false;
-    if (!this.#isInWorker) this.#checkpoints.runIfDue();
+    if (!this.#isInWorker) this.checkpoints.runIfDue();
     return result;
   }
 
@@ -479,14 +486,6 @@ export class StateMachine {
     return payload.type === 'membership'
       ? this.#commands.applyMembership(payload.membership, before)
       : { result: { type: 'applied', version: before.version }, changes: [], updates: {} };
-  }
-
-  #readPosition(): Position {
-    const row = this.#db.prepare<[], PositionRow>(READ_POSITION).raw().get();
-    if (row === undefined) {
-      throw new StoreError('damaged', `${this.#file} is damaged: it has no applied index; ${REBUILD_ADVICE}`);
-    }
-    return decoding(this.#file, () => decodePosition(row));
   }
 
   /**

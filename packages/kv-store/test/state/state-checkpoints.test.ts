@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
+import { LONG_ONLY } from '../../../../test/skips.ts';
 import { MAX_STATE_WAL_PAGES } from '../../src/state/state-checkpoints.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import type { Store } from '../../src/store.ts';
@@ -52,4 +53,20 @@ test('a thread runs the checkpoints of the state during writes', async () => {
   const before = dump(store.stateFile);
   store.state.moveLog();
   expect(dump(store.stateFile)).toEqual(before);
+});
+
+test('the worker, and not the next write, truncates a huge write-ahead log', LONG_ONLY, async () => {
+  const store = openStore();
+  store.startCheckpoints();
+  const database = StateDatabase.open(store.stateFile);
+  const cursor = database.openCursor();
+  const size = () => statSync(`${store.stateFile}-wal`).size;
+  while (size() < 260 * 1024 ** 2) writeCommands(store, put('/large', `${size()}`.repeat(500_000)));
+  await vi.waitFor(() => expect(store.state.checkpoints.blockedBytes).toBe(size()), 60_000);
+  cursor.close();
+  store.state.moveLog();
+  writeCommands(store, put('/small', 'a'));
+  expect(size()).toBeGreaterThan(256 * 1024 ** 2);
+  await vi.waitFor(() => expect([size(), store.state.checkpoints.blockedBytes]).toEqual([0, 0]), 60_000);
+  database.close();
 });

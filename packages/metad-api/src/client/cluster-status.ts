@@ -11,6 +11,8 @@ export interface ClusterStatus {
   readonly current_term: number;
   readonly current_leader: number | null;
   readonly last_log_index: number;
+  /** The term of the last entry in the log. */
+  readonly last_log_term?: number | null;
   readonly last_applied: { readonly index: number } | null;
   /** The version of the node's data. */
   readonly version: number | null;
@@ -68,6 +70,10 @@ export interface ClusterStatus {
   readonly stale?: boolean | null;
   /** Why the node can't sync its log. Null: it can. */
   readonly sync_fault?: string | null;
+  /** Whether another process holds the write lock of the node's state database, so that the node applies nothing. */
+  readonly state_locked?: boolean | null;
+  /** The size of the state's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0. */
+  readonly blocked_wal_bytes?: number | null;
   /** The node's recent fsync time, its round trip to a quorum, and the pauses of its process. */
   readonly delays_ms?: { readonly disk: number; readonly network: number; readonly process: number } | null;
   /** The node's round trip to each other voter that responds. */

@@ -280,6 +280,7 @@ function createParts(
   const store = Store.open(config.dataDir, {
     cacheBytes: cacheSizes(config.limits).writerBytes,
     repairs: config.autoRepair !== false,
+    mayLoseLog: config.start.type === 'invited',
   });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {

@@ -14,6 +14,7 @@ import { findBackupFaults } from './last-backup.ts';
 import {
   BAD_DISK,
   checkMembers,
+  endTransactionRemedy,
   FAR_BEHIND,
   type Fault,
   FULL_DISK,
@@ -191,7 +192,7 @@ function quorumRemedy({ asked, members }: ClusterView): string {
   if (missing.every(({ status }) => status !== null)) return bringBackRemedy(missing);
   return (
     `${bringBackRemedy(missing)}. If those nodes are running, node ${asked.id} is cut off: repair its network. If their addresses have ` +
-    'changed, run metadctl member move. If a majority is lost for good, first back up a surviving node with metadctl backup FILE --local, ' +
+    'changed, run metadctl member move. If a majority is lost for good, save the newest data with metadctl backup FILE --from_survivors URL..., ' +
     'and then restore that backup: see "A lost majority" in docs/operations/incidents.md'
   );
 }
@@ -272,6 +273,12 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
           `search the log of node ${id} for "refused a ${kind} because of overload" to find the clients and paths. ${remedy}`,
         ),
       );
+  if (status.blocked_wal_bytes) {
+    const fault = `a long read transaction blocks checkpoints, so the write-ahead log has grown to ${formatBytes(status.blocked_wal_bytes)}, and will fill the disk`;
+    warnings.push(
+      warn('checkpoints', fault, `unless a backup is running, ${endTransactionRemedy(`node ${id}`)}`),
+    );
+  }
   if (status.dropped_log_lines) {
     const fault = `${status.dropped_log_lines} log lines were dropped since the node started`;
     warnings.push(warn('log', fault, 'check the program that reads its log, such as journald'));

@@ -193,7 +193,9 @@ export const QUARANTINED: MemberCheck = {
       `the data of ${affected.nodes} differs from that of the other nodes, or was rolled back`,
       ...affected.members.flatMap(({ id, damage }) => (damage ? `node ${id}: ${printable(damage)}` : [])),
     ].join('; '),
-    remedy: rebuildRemedy(affected),
+    remedy:
+      `first save the data of ${affected.nodes}, which may be the only copy of acknowledged writes: see "Recover from the surviving copies" in docs/operations/incidents.md. ` +
+      `To rebuild the node afterward, ${rebuildRemedy(affected)}`,
   }),
 };
 
@@ -230,11 +232,25 @@ export const FULL_DISK: MemberCheck = {
   has: ({ status }) => status?.disk_short === true,
   describe: ({ nodes, members }) => ({
     fault: `the disk is nearly full on ${nodes} (${members.map(({ status }) => formatBytes(status?.disk_free_bytes ?? 0)).join(', ')} free)`,
-    remedy: `remove other files from the disk of ${nodes}, enlarge the disk, or delete data from the cluster`,
+    remedy: members.some(({ status }) => status?.blocked_wal_bytes)
+      ? `${endTransactionRemedy(nodes)}. Do not delete data first, because that takes more space until then`
+      : `remove other files from the disk of ${nodes}, enlarge the disk, or delete data from the cluster`,
   }),
 };
 
-export const BAD_DISK: readonly MemberCheck[] = [HANGING_DISK, FULL_DISK];
+export function endTransactionRemedy(nodes: string): string {
+  return `end the transaction that another process, such as a sqlite3 shell, has open on the state database of ${nodes}. fuser -v DATA_DIR/state*.db lists the processes`;
+}
+
+const LOCKED_STATE: MemberCheck = {
+  has: ({ status }) => status?.state_locked === true,
+  describe: ({ nodes }) => ({
+    fault: `${nodes} cannot apply writes, because another process holds the write lock of the state database`,
+    remedy: endTransactionRemedy(nodes),
+  }),
+};
+
+export const BAD_DISK: readonly MemberCheck[] = [HANGING_DISK, LOCKED_STATE, FULL_DISK];
 
 export const STUCK: MemberCheck = {
   has: isStuck,

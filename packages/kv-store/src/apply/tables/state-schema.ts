@@ -179,8 +179,8 @@ const WRITER_CACHE_KIB = 256 * 1024;
 const READER_CACHE_KIB = 32 * 1024;
 
 export const STATE_CONNECTION: ConnectionOptions = {
-  // Only an operator's sqlite3 shell can have a lock: the lock on log.db keeps other nodes out.
-  busyTimeoutMs: 5000,
+  // Only an operator's sqlite3 shell can have a lock: the lock on log.db keeps other nodes out. See write-lock.ts.
+  busyTimeoutMs: 1000,
   pragmas: [
     'journal_mode = WAL',
     // Synced only at checkpoints: after a crash the log replays the rest.

@@ -34,6 +34,8 @@ const REPORTED = z.object({
   stale: shape.stale,
   serving: shape.serving.optional().catch(undefined),
   sync_fault: TEXT.nullable(),
+  state_locked: shape.state_locked.optional(),
+  blocked_wal_bytes: shape.blocked_wal_bytes.optional(),
   delays_ms: shape.delays_ms.optional(),
   slow: shape.slow.optional(),
   round_trips_ms: shape.round_trips_ms.default({}),

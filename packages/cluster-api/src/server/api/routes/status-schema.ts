@@ -143,6 +143,7 @@ const TYPED = {
   current_term: COUNT,
   current_leader: COUNT.nullable(),
   last_log_index: COUNT,
+  last_log_term: COUNT.describe('The term of the last entry in the log'),
   last_applied: LOG_ID.nullable(),
   membership_config: MEMBERSHIP_CONFIG,
   heartbeat: byId(NANOS)
@@ -195,6 +196,14 @@ const TYPED = {
       'Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes',
     ),
   sync_fault: z.string().nullable().describe("Why the node can't sync its Raft log to disk"),
+  state_locked: z
+    .boolean()
+    .describe(
+      "Whether another process holds the write lock of the node's state database, so that the node applies nothing",
+    ),
+  blocked_wal_bytes: COUNT.describe(
+    "The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0",
+  ),
   delays_ms: z
     .object({ disk: COUNT, network: COUNT, process: COUNT })
     .describe("The node's recent fsync time, its round trip to a quorum, and the pauses of its process"),

@@ -101,9 +101,16 @@ export class Driver {
       this.#outgoing.send(this.#options.raft.takeMessagesDuringSync());
   }
 
-  /** Why the disk has no free space for the next step. null: nothing waits for free space. */
+  /** Why the next step waits for free space on the disk, or for the state's write lock. null: nothing waits. */
   get lackOfSpace(): string | null {
-    return (this.#blocked ?? this.#blockedLarge)?.reason ?? null;
+    return (
+      (this.#blocked ?? this.#blockedLarge)?.reason ?? this.#options.store.state.writeLock?.fault ?? null
+    );
+  }
+
+  /** Whether another process keeps this node from applying entries. */
+  get isLockedOut(): boolean {
+    return Boolean(this.#options.store.state.writeLock?.fault);
   }
 
   /** Retries the steps that found the disk full. */

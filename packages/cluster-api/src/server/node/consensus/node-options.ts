@@ -19,7 +19,8 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
     | 'findRepeat'
     | 'applyUpToLarge'
     | 'applyLarge'
-  >;
+  > &
+    Partial<Pick<StateMachine, 'writeLock'>>;
 }
 
 export interface NodeOptions {

@@ -36,7 +36,7 @@ export interface NodeState {
   readonly refusal: string | null;
   /** Why this empty node has no cluster yet, and what to do. null: it has a cluster, or waits to be added. */
   readonly waitsFor: string | null;
-  /** Why the disk has no free space for the entries of the leader. null: it has free space. */
+  /** Why this node cannot store the leader's entries: its disk is full, or its state is locked. null: it can. */
   readonly lackOfSpace: string | null;
   /** Why this node has set its state aside. It votes and appends, but serves nothing until it is repaired. */
   readonly damage: string | null;
@@ -220,9 +220,9 @@ function describeChange(last: NodeState, next: NodeState): string {
       : 'this node has a damaged state database and serves nothing until it is repaired';
   if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node now belongs to a cluster';
   if (next.lackOfSpace !== null && last.lackOfSpace === null)
-    return `this node cannot store new log entries and falls behind: ${next.lackOfSpace}`;
+    return `this node cannot store new writes and falls behind: ${next.lackOfSpace}`;
   if (next.lackOfSpace === null && last.lackOfSpace !== null)
-    return 'the disk has free space again, so this node resumes replication';
+    return 'this node can store writes again, and is catching up';
   if (next.refusal !== null && next.refusal !== last.refusal)
     return 'the cluster refused this learner as a member, so the learner serves no data until it is admitted';
   if (last.isRemoved !== next.isRemoved)

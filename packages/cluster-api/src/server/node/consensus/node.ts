@@ -458,10 +458,10 @@ export class Node {
   #observe(): void {
     const position = this.#raft.place();
     if (this.#peers.follow(position)) for (const listener of this.#membershipListeners) listener();
-    if (this.state.damage !== null && !this.#storage.isSuspended) {
-      this.#raft.declineLeadership(false);
-      this.#state.setDamage(null);
-    }
+    // A leader that cannot apply entries would stop all writes.
+    const stalls = this.#driver.isLockedOut && voters(position.membership.membership).size > 1;
+    if (!this.#storage.isSuspended) this.#raft.declineLeadership(stalls);
+    if (this.state.damage !== null && !this.#storage.isSuspended) this.#state.setDamage(null);
     // A suspended node may lead to pass on its entries. Report it as a follower without a leader. Otherwise the other
     // parts would do a leader's work with the empty placeholder that has replaced the state.
     const handsOver = this.#storage.isSuspended && position.role === 'leader';

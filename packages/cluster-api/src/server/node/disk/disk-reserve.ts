@@ -27,7 +27,10 @@ export interface DiskReserveOptions {
   readonly dataDir: string;
   /** Size of the reserve. A small disk has a smaller one: at most a quarter of the disk. */
   readonly maxBytes: number;
-  readonly store: { readonly log: Database; readonly state: Database };
+  readonly store: {
+    readonly log: Database;
+    readonly state: Database & Partial<Pick<Store['state'], 'checkpoints'>>;
+  };
 }
 
 /** The reserve file never takes these last bytes. They are for other files that the node writes. */
@@ -53,6 +56,11 @@ export class DiskReserve {
 
   get space(): DiskSpace {
     return this.#space;
+  }
+
+  /** The size of the state's write-ahead log while a reader blocks its checkpoints; otherwise 0. */
+  get blockedWalBytes(): number {
+    return this.#options.store.state.checkpoints?.blockedBytes ?? 0;
   }
 
   /**
@@ -82,7 +90,7 @@ export class DiskReserve {
     const outsideFile = freeBytes - this.#file.bytes;
     // The database files grow by this much when their write-ahead logs are next checkpointed.
     const owed = log.room.owedBytes + state.room.owedBytes;
-    if (outsideFile < owed && owed > LEFT_FREE_BYTES) {
+    if (outsideFile < owed && (owed > LEFT_FREE_BYTES || state.checkpoints?.isLong)) {
       // Checkpoint with the help of the reserve. A long write-ahead log that can't be checkpointed would keep growing.
       for (const database of [log, state])
         unlessFull(() => this.spendOn(() => database.moveLog()), undefined);

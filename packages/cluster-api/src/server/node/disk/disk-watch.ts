@@ -6,7 +6,8 @@ import type { DiskReserve, DiskSpace } from './disk-reserve.ts';
 export interface DiskWatchOptions {
   readonly runtime: Runtime;
   readonly self: NodeId;
-  readonly reserve: Pick<DiskReserve, 'space' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'>;
+  readonly reserve: Pick<DiskReserve, 'space' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'> &
+    Partial<Pick<DiskReserve, 'blockedWalBytes'>>;
   readonly disks: MemberDisks;
   /** Tells every peer how many bytes of writes fit on this node's disk. May be lost. */
   readonly send: (writableBytes: number) => void;
@@ -38,6 +39,7 @@ export class DiskWatch implements DiskAccess {
   #ticker: Timer | null = null;
   #checks = 0;
   #isLoggedShort = false;
+  #isLoggedBlocked = false;
   #isHandingOver = false;
 
   constructor(options: DiskWatchOptions) {
@@ -58,10 +60,12 @@ export class DiskWatch implements DiskAccess {
   /**
    * See {@link DiskAccess.admits}. If the reserve is used up, the node takes entries only while no quorum is possible
    * without a voter that is short of space. The leader accepts only deletions then, and those must get through.
+   * However, while a reader blocks the checkpoints, deletions free nothing, and the checkpoint needs the last space.
    */
   admits(bytes: number): boolean {
     const { reserve, disks } = this.#options;
     if (reserve.expect(bytes) && reserve.space.isTight) this.#reportSpace();
+    if (reserve.blockedWalBytes && reserve.space.spareBytes < 0) return false;
     return !reserve.space.isUsedUp || disks.neededVotersShortOfSpace().length > 0;
   }
 
@@ -80,6 +84,7 @@ export class DiskWatch implements DiskAccess {
       this.#checks += 1;
       if (space.isTight || this.#checks % REPORT_CHECKS === 0) this.#reportSpace();
       this.#log(space);
+      this.#logBlockedCheckpoints(reserve.blockedWalBytes ?? 0);
       if (space.isShort && !this.#isHandingOver) void this.#giveUpLead(space);
     } catch (error) {
       onFault(error);
@@ -106,6 +111,18 @@ export class DiskWatch implements DiskAccess {
     this.#isHandingOver = true;
     await handOver(successor);
     this.#isHandingOver = false;
+  }
+
+  #logBlockedCheckpoints(walBytes: number): void {
+    const { logger } = this.#options;
+    if (walBytes > 0 === this.#isLoggedBlocked) return;
+    this.#isLoggedBlocked = walBytes > 0;
+    if (walBytes === 0) logger.info('checkpoints of the state database are no longer blocked');
+    else
+      logger.warn(
+        { walBytes },
+        'a long read transaction blocks checkpoints of the state database, so its write-ahead log grows with every write: end that transaction, for example in a sqlite3 shell',
+      );
   }
 
   /**

@@ -80,7 +80,7 @@ export class ReserveFile {
 
   /**
    * Like `spendOn`, for the start of the node. If the reserve does not suffice, it waits for free space until `signal`
-   * is aborted.
+   * is aborted. It also waits while another process holds the state's write lock.
    */
   async waitFor<T>(action: () => T, { logger, signal }: { logger: Logger; signal: AbortSignal }): Promise<T> {
     for (let isLogged = false; ; isLogged = true) {
@@ -88,8 +88,9 @@ export class ReserveFile {
         this.#freeSpaceForStart();
         return this.spendOn(action);
       } catch (error) {
-        if (!isFull(error)) throw error;
-        if (!isLogged) logger.error(`this node can't start until its disk has free space: ${error.message}`);
+        if (!(error instanceof StoreError) || !(error.code === 'full' || error.code === 'busy')) throw error;
+        const need = error.code === 'busy' ? 'its state database is unlocked' : 'its disk has free space';
+        if (!isLogged) logger.error(`this node can't start until ${need}: ${error.message}`);
       }
       await setTimeout(RETRY_MS, undefined, { signal });
     }

@@ -46,10 +46,24 @@ export function diskRollbackMessage(node: NodeId, loss: string): string {
  */
 export function lostCommitMessage(node: NodeId, reason: string): string {
   return (
-    `quarantined, because ${reason}. Most voters have lost writes that they had acknowledged, but this node still has them. ` +
-    'Stop the node, and save those writes with metadctl backup FILE --from_data_dir DIR; metadctl backup --local saves only the writes that the node has applied. ' +
-    `Then restore that backup, or accept the loss and rebuild the node: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
+    `quarantined, because ${reason}. ${LOST_WRITES} that they had acknowledged, but this node still has them. ` +
+    'Stop the node, and save those writes with metadctl backup FILE --from_data_dir DIR. ' +
+    'To list them, run metadctl backup NEW_FILE --from_survivors FILE URL, with the URL of the manage port of another voter. ' +
+    `Then restore one of the backups, or repeat the writes and rebuild the node: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
   );
+}
+
+const LOST_WRITES = 'Most voters have lost writes';
+
+/**
+ * Returns what the quarantine of a data directory says about its data, or null if that is intact, although it may be
+ * old. The file has only text, also from earlier releases, so these words must not change.
+ */
+export function readQuarantineCause(dataDir: string): 'lostWrites' | 'damaged' | null {
+  const file = join(dataDir, QUARANTINE_FILE);
+  const text = existsSync(file) ? readFileSync(file, 'utf8') : null;
+  if (text === null || /^retired:|^quarantined, because its disk was rolled back/.test(text)) return null;
+  return text.includes(LOST_WRITES) ? 'lostWrites' : 'damaged';
 }
 
 const MAJORITY_ADVICE =

@@ -10,6 +10,7 @@ import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
+  connectionFlagsOf,
   type ManageSession,
   manageCommand,
   outputOption,
@@ -25,6 +26,7 @@ import { OBJECT_URL, targetAt } from './find-backup.ts';
 import { type ListFlags, list } from './list.ts';
 import { backupPlaceCommand, parsePlaceName } from './place-commands.ts';
 import { type RestoreFlags, restore } from './restore.ts';
+import { backUpSurvivors, type SourceAccess } from './survivors.ts';
 import { type VerifyFlags, verify } from './verify.ts';
 
 /**
@@ -83,11 +85,23 @@ function backupCommand(options: ProgramOptions): Command {
       "Back up this data directory of a stopped node, including all writes that can be recovered from the node's Raft log",
     )
     .option(
+      '--from_survivors <source...>',
+      'Save the most complete copy of the data among these sources, to recover a cluster from it. ' +
+        "A source is a stopped node's data directory, a backup, or the URL of a running node's manage port",
+    )
+    .addOption(identityOption())
+    .option(
       '--salvage',
       'With --from_state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up',
     )
     .action((destination: string, flags: BackupFlags, command: Command) =>
-      withClient(command, options, (session) => backUpTo(destination, flags, session)),
+      withClient(command, options, (session) =>
+        backUpTo(destination, flags, session, {
+          identity: flags.identity,
+          connection: connectionFlagsOf(command),
+          options,
+        }),
+      ),
     )
     .addHelpText('after', `${BACKUP_NOTES}${BUCKET_NOTES}`);
 }
@@ -102,10 +116,17 @@ interface BackupFlags {
   readonly local?: boolean;
   readonly from_state?: string;
   readonly from_data_dir?: string;
+  readonly from_survivors?: readonly string[];
+  readonly identity?: readonly string[];
   readonly salvage?: boolean;
 }
 
-async function backUpTo(destination: string, flags: BackupFlags, session: ManageSession): Promise<void> {
+async function backUpTo(
+  destination: string,
+  flags: BackupFlags,
+  session: ManageSession,
+  access: SourceAccess,
+): Promise<void> {
   const { recipient, keep = 'all', every: everyMs, place, force = false, local = false } = flags;
   const {
     client: { cluster },
@@ -117,8 +138,12 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
   } = session;
   if (flags.salvage && flags.from_state === undefined)
     throw new CommandError('--salvage needs --from_state', EXIT.usage);
-  if (flags.from_state !== undefined && flags.from_data_dir !== undefined)
-    throw new CommandError('pass either --from_state or --from_data_dir, not both', EXIT.usage);
+  if (flags.identity !== undefined && flags.from_survivors === undefined)
+    throw new CommandError('--identity needs --from_survivors', EXIT.usage);
+  const sourceFlags = ['from_state', 'from_data_dir', 'from_survivors'] as const;
+  const [offlineFlag, otherFlag] = sourceFlags.filter((name) => flags[name] !== undefined);
+  if (otherFlag !== undefined)
+    throw new CommandError(`pass either --${offlineFlag} or --${otherFlag}, not both`, EXIT.usage);
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
@@ -134,13 +159,14 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
       return backUp(stateFileSource(flags.from_state, flags.salvage), { ...saving, local: true });
     if (flags.from_data_dir !== undefined)
       return backUp(dataDirectorySource(flags.from_data_dir, warn), { ...saving, local: true });
+    if (flags.from_survivors !== undefined)
+      return backUpSurvivors(flags.from_survivors, access, { ...saving, local: true });
     // If the endpoints belong to several clusters, only warn: whoever merges the clusters wants a backup first. For a
     // folder or a bucket, the attempt to record the backup gives this warning.
     const split = findSplit(await session.probeEndpoints());
     if (split !== null) warn(`the backup covers only one cluster: ${describeSplit(split)}`);
     return backUp(cluster, { ...saving, local, warn });
   }
-  const offlineFlag = (['from_state', 'from_data_dir'] as const).find((name) => flags[name] !== undefined);
   if (offlineFlag !== undefined)
     throw new CommandError(
       `--${offlineFlag} needs a file or a pipe as the target, not a folder or a bucket`,
@@ -278,6 +304,9 @@ listing there, the cluster records it, so that metadctl status and metadctl chec
 Without a quorum, the command prints a warning and backs up the local state of one node.
 A local backup is not recorded, and no older backups are removed after it. The same applies to an
 unconfirmed backup, whose data no quorum has confirmed in a consistency check.
+
+--from_survivors chooses by the term and the index of each copy's last log entry. If the copies have
+different committed writes, it saves each as TARGET.N, lists their differences, and exits with code 6.
 
 This command takes one backup. To take backups on a schedule, use
 metadctl cluster schedule-backups. metadctl backups lists them, metadctl verify

@@ -1,8 +1,10 @@
-import { createReadStream, existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { createReadStream, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildSnapshot } from '@metad/kv-store';
-import { replayDirectory } from '@metad/kv-store/internal';
+import { buildSnapshot, isFull } from '@metad/kv-store';
+import { replayDirectory, type Survivor } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
+import { readQuarantineCause } from '../../../server/for-tools.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
 
@@ -25,25 +27,66 @@ export function stateFileSource(stateFile: string, salvages = false): BackupSour
 
 /** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */
 export function dataDirectorySource(dataDir: string, warn: (message: string) => void): BackupSource {
-  if (!existsSync(join(dataDir, 'log.db')))
+  if (!isDataDirectory(dataDir))
     throw new CommandError(`--from_data_dir: ${dataDir} has no log.db that this user can access`, EXIT.usage);
   return {
     withBackup: (read) =>
-      withTemporaryCopy({ name: dataDir }, async (scratch) => {
-        mkdirSync(scratch);
+      withScratch(dataDir, (scratch) => {
         const to = join(scratch, 'backup');
-        try {
-          const { stateFile, cluster, isLogDamaged } = replayDirectory(dataDir, scratch);
-          if (isLogDamaged)
-            warn(
-              `the log in ${dataDir} is damaged, so this backup may be missing acknowledged writes. ` +
-                'Check whether another node or backup has a higher version; see "A damaged log" in docs/operations/incidents.md',
-            );
-          buildSnapshot({ stateFile, to, cluster });
-          return await read(createReadStream(to));
-        } finally {
-          rmSync(scratch, { recursive: true });
-        }
+        if (backUpDirectory(dataDir, to).isLogDamaged)
+          warn(
+            `the log in ${dataDir} is damaged, so this backup may be missing acknowledged writes. ` +
+              'Back up the other nodes too, and choose among the files with metadctl backup NEW_FILE --from_survivors FILE...',
+          );
+        return read(createReadStream(to));
       }),
   };
+}
+
+export function isDataDirectory(path: string): boolean {
+  try {
+    return readdirSync(path).some((name) => /^(log|state(-\d+)?)\.db$/.test(name));
+  } catch {
+    return false;
+  }
+}
+
+/** Gives `use` an empty directory in `TMPDIR`, and removes it afterward. */
+export function withScratch<T>(name: string, use: (scratch: string) => Promise<T>): Promise<T> {
+  return withTemporaryCopy({ name }, async (scratch) => {
+    mkdirSync(scratch);
+    try {
+      return await use(scratch);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      throw new CommandError(
+        `${tmpdir()} has too little free space for a temporary copy of ${name}; set TMPDIR to a directory with more space`,
+      );
+    } finally {
+      rmSync(scratch, { recursive: true });
+    }
+  });
+}
+
+/** Writes all recoverable data of a stopped node to the backup `to`. Throws a StoreError. */
+export function backUpDirectory(dataDir: string, to: string): Survivor {
+  const scratch = `${to}-files`;
+  mkdirSync(scratch);
+  try {
+    const { stateFile, identity, membership, isDisputed, ...found } = replayDirectory(dataDir, scratch);
+    const quarantine = readQuarantineCause(dataDir);
+    const isInvited =
+      existsSync(join(dataDir, 'learner-key')) ||
+      (identity && membership.nodes.get(identity.node)?.invitation);
+    const survivor: Survivor = {
+      ...found,
+      node: identity?.node ?? null,
+      hasLostWrites: quarantine === 'lostWrites',
+      doubt: isInvited ? 'invited' : isDisputed || quarantine === 'damaged' ? 'damaged' : null,
+    };
+    buildSnapshot({ stateFile, to, cluster: identity?.cluster ?? null, survivor });
+    return survivor;
+  } finally {
+    rmSync(scratch, { recursive: true });
+  }
 }

@@ -43,6 +43,25 @@ export function compareFiles(one: ComparedFile, other: ComparedFile): Outcome {
   return { isSame, text: [summarize(found, [one, other]), ...lines].join('\n  ') };
 }
 
+/** A list for a recovery is longer, because the operator may have to repeat every write in it. */
+const MAX_LISTED_FOR_RECOVERY = 10_000;
+/** The kinds of rows that only record other changes. */
+const BOOKKEEPING = /^(position|history|requests|undo|kept.*)$/;
+
+/** Lists the data that differs between two copies whose histories may have diverged. */
+export function listDifferences(
+  one: Omit<ComparedFile, 'cluster'>,
+  other: Omit<ComparedFile, 'cluster'>,
+): string {
+  const { listed, counts } = findDifferences([one.file, other.file], MAX_LISTED_FOR_RECOVERY);
+  const unlisted = counts.none + counts.unknown + counts.write - listed.length;
+  const lines = listed
+    .filter(({ kind }) => !BOOKKEEPING.test(kind))
+    .map((row) => describe({ ...row, cause: 'none' }, { first: one.name, second: other.name }));
+  const heading = printable(`Differences between ${one.name} and ${other.name}:`);
+  return [heading, ...lines.sort(), ...(unlisted > 0 ? [`and ${unlisted} more`] : [])].join('\n  ');
+}
+
 function summarize(
   { versions, counts, unreadable }: StateDifferences,
   files: readonly ComparedFile[],

@@ -24,12 +24,21 @@ const STATUS = z.object({
   state: z.string(),
   cluster: CLUSTER.nullable(),
   version: z.int().nullable(),
+  last_log_term: z.int().optional(),
+  last_log_index: z.int().optional(),
+  last_applied: z.object({ index: z.int() }).nullish(),
   membership_config: z.object({ membership: MEMBERSHIP }),
   links: z.record(z.string(), z.boolean()),
   invited: z.record(z.string(), z.unknown()).nullish(),
   sync_fault: z.string().nullish(),
 });
-const DATA = z.object({ cluster: CLUSTER, version: z.int(), unapplied: z.int(), membership: MEMBERSHIP });
+const DATA = z.object({
+  cluster: CLUSTER,
+  version: z.int(),
+  unapplied: z.int(),
+  lastTerm: z.int().optional(),
+  membership: MEMBERSHIP,
+});
 const REPORT = z.object({
   status: z.unknown().optional(),
   data: z.union([DATA.nullable(), z.literal('unreadable')]).catch('unreadable'),
@@ -123,11 +132,17 @@ export function factsInStatus(answer: unknown): (Partial<NodeFacts> & { readonly
   if (status === undefined) return undefined;
   const { id, cluster, version, links, membership_config, invited } = status;
   const members = membersIn(membership_config.membership, invited ?? {});
+  const lastTerm = status.last_log_term;
+  // The entries that wait on a node without a quorum may have been acknowledged.
+  const unapplied = (status.last_log_index ?? 0) - (status.last_applied?.index ?? Infinity);
   return {
     id,
     runs: status.state !== 'Shutdown' && !status.sync_fault,
     links: Object.keys(links).flatMap((peer) => (links[peer] ? Number(peer) : [])),
-    data: cluster === null ? null : { cluster, version: version ?? 0, unapplied: 0, ...members },
+    data:
+      cluster === null
+        ? null
+        : { cluster, version: version ?? 0, unapplied: Math.max(unapplied, 0), lastTerm, ...members },
     isUnreadable: cluster !== null && version === null,
   };
 }

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { VERSION_STEP } from '@metad/kv-store/internal';
+import { readSurvivor, VERSION_STEP } from '@metad/kv-store/internal';
 import { findMember, updated, withMembers, withNodesAt } from '../bootstrap/cluster-plan.ts';
 import {
   clusterAddressOf,
@@ -144,7 +144,13 @@ async function begin(backup: Backup, machines: Machines, job: Job): Promise<bool
   const { cluster, flags, voters, source } = job;
   const { record, isForced } = cluster;
   const { manifest } = backup;
-  const request = { record, voters, isForced, backup: manifest, restored: undefined };
+  const facts = {
+    cluster: manifest.cluster,
+    version: manifest.version,
+    term: manifest.meta.last.term,
+    hasUncommitted: (readSurvivor(backup.file)?.committedVersion ?? Infinity) < manifest.version,
+  };
+  const request = { record, voters, isForced, backup: facts, restored: undefined };
   if (flags.checksum === undefined && !cluster.flags.yes) {
     const advice = 'compare the checksum with the log of the job that made the backup';
     if (!process.stdin.isTTY && !cluster.flags.dry_run)
@@ -180,7 +186,7 @@ async function begin(backup: Backup, machines: Machines, job: Job): Promise<bool
       unfinished: {
         old_nodes: [...new Map(old_nodes.map(({ id, address }) => [address, { id, address }])).values()],
         emptied: [],
-        backup: { cluster: manifest.cluster, version: manifest.version },
+        backup: facts,
         accepted: [...job.accepted],
         before: record,
       },

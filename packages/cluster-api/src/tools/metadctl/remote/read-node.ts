@@ -47,7 +47,15 @@ async function readData(): Promise<unknown> {
     const { membership } =
       query(log, `SELECT CAST(payload AS TEXT) AS membership ${later} = 2 ORDER BY idx DESC`) ?? state;
     const pending = query(log, `SELECT count(*) AS unapplied ${later} = 1`);
-    return { cluster, version: state.version, membership: JSON.parse(String(membership)), ...pending };
+    const last = query(log, 'SELECT term FROM entry ORDER BY idx DESC LIMIT 1');
+    const lastTerm = Math.max(Number(last?.term ?? 0), Number(state.applied_term));
+    return {
+      cluster,
+      version: state.version,
+      lastTerm,
+      membership: JSON.parse(String(membership)),
+      ...pending,
+    };
   } finally {
     rmSync(folder, { recursive: true });
   }

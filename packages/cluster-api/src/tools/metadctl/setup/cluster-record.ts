@@ -69,7 +69,14 @@ const RECORD = z.object({
           /** The nodes that have set their old data aside, and so may hold new data. Only release 0.7.0 reads it. */
           emptied: z.array(z.int()),
           /** This and the following are missing if release 0.7.0 has begun the restore. */
-          backup: z.object({ cluster: z.string().nullable(), version: z.int() }).optional(),
+          backup: z
+            .object({
+              cluster: z.string().nullable(),
+              version: z.int(),
+              term: z.int().optional(),
+              hasUncommitted: z.boolean().optional(),
+            })
+            .optional(),
           /** The risks that the operator has accepted. A later run asks only about others. */
           accepted: z.array(z.string()).optional(),
           /** The record from before this restore, for {@link recordBefore}. */

@@ -8,6 +8,8 @@ export interface NodeData {
   readonly version: number;
   /** Commands in the log of a stopped node that its version does not count yet. */
   readonly unapplied: number;
+  /** The term of the last entry in its log, if that is known. */
+  readonly lastTerm?: number | undefined;
   /** The ids of the voters. There are two lists while they change. */
   readonly configs: readonly (readonly number[])[];
   /** Without the invited learners. */

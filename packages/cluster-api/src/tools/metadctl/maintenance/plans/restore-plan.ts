@@ -13,12 +13,21 @@ import {
 } from './facts.ts';
 import { futureVoter, type Plan } from './plan.ts';
 
+export interface BackupFacts {
+  readonly cluster: string | null;
+  readonly version: number;
+  /** The term of its last log entry. Undefined if an earlier release has begun the restore. */
+  readonly term?: number | undefined;
+  /** Whether it has writes that its node did not know to be committed. */
+  readonly hasUncommitted?: boolean | undefined;
+}
+
 export interface RestoreRequest {
   readonly record: ClusterRecord;
   /** The machines of the new voters. The first gets the backup. */
   readonly voters: readonly string[];
   /** Undefined before it is read, and if release 0.7.0 has begun the restore. */
-  readonly backup: { readonly cluster: string | null; readonly version: number } | undefined;
+  readonly backup: BackupFacts | undefined;
   /** The id of the new cluster, once the first machine has its data. */
   readonly restored: string | undefined;
   readonly isForced: boolean;
@@ -125,7 +134,7 @@ function adviceOn(losing: readonly NodeFacts[], survey: Survey, record: ClusterR
   if (losing.every(({ isBarred }) => isBarred)) return null;
   const stopped = listStartable(survey, record.cluster);
   const start = stopped && `start the stopped nodes at ${stopped}. If that gives no quorum, `;
-  return `To keep those writes, ${start}save the data of the newest node with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.`;
+  return `To keep those writes, ${start}save the newest data with metadctl backup FILE --from_survivors, and restore that file: see "Recover from the surviving copies" in docs/operations/incidents.md.`;
 }
 
 function silentIn(survey: Survey): string[] {
@@ -154,8 +163,15 @@ function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup
     return `${has} of the cluster ${data.cluster}, but the backup is of another cluster. The writes that the backup lacks will be lost.`;
   if (data.version > backup.version)
     return `${has}, but the backup has only version ${backup.version}. The writes in between will be lost.`;
-  return data.version + data.unapplied > backup.version
-    ? `${has}, and further entries in its log. Any writes among them will be lost.`
+  if (data.version + data.unapplied > backup.version)
+    return `${has}, and further entries in its log. Any writes among them will be lost.`;
+  if (data.cluster !== backup.cluster || backup.term === undefined) return null;
+  // A log from a later term has all committed writes of the backup. So the backup's further versions never committed,
+  // and the node may have given their numbers to other writes.
+  if ((data.lastTerm ?? 0) > backup.term && (data.version < backup.version || backup.hasUncommitted))
+    return `${has}, but its log is from a later term than the backup, so it may have acknowledged writes that will be lost.`;
+  return node.isBarred && successor === null && data.lastTerm !== backup.term
+    ? `${name} is quarantined, and may have the only copy of acknowledged writes, which will be lost.`
     : null;
 }
 

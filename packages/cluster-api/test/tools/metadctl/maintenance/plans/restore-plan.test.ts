@@ -35,3 +35,28 @@ test.for([
   }));
   expect(planRestore({ ...healthy, nodes }, request).advice).toEqual(advice);
 });
+
+test.for([
+  {
+    kind: 'a later term and fewer versions',
+    node: { version: 15, lastTerm: 3 },
+    backup: {},
+    loss: 'later term',
+  },
+  {
+    kind: 'a later term, against uncommitted writes',
+    node: { lastTerm: 3 },
+    backup: { hasUncommitted: true },
+    loss: 'later term',
+  },
+  { kind: 'only a later election', node: { lastTerm: 3 }, backup: {}, loss: null },
+  { kind: 'older data', node: { version: 15, lastTerm: 1 }, backup: {}, loss: null },
+  { kind: 'a quarantine', node: { version: 15, lastTerm: 1 }, isBarred: true, backup: {}, loss: 'only copy' },
+])('the warning about a node with $kind', ({ node, isBarred = false, backup, loss }) => {
+  const first = healthy.nodes[0] as NodeFacts;
+  const data = first.data && { ...first.data, version: 22, ...node };
+  const nodes = [{ ...first, runs: false, links: null, isBarred, data }];
+  const facts = { cluster: 'c0', version: 22, term: 2, ...backup };
+  const { losses } = planRestore({ ...healthy, nodes }, { ...request, backup: facts });
+  expect(losses).toEqual(loss === null ? [] : [expect.stringContaining(loss)]);
+});

@@ -1,0 +1,130 @@
+import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { logIndex } from '@metad/raft-core';
+import { expect, test, vi } from 'vitest';
+import { LAST_STOP } from '../src/last-stop.ts';
+import { Store } from '../src/store.ts';
+import { verifyDataDirectory } from '../src/verify-directory.ts';
+import { catchUp, dump, openStore, put, temporaryDirectory, writeCommands } from './support/fixtures.ts';
+import { appendUpTo, copyOf, member } from './support/repairs.ts';
+
+/** Copies a directory while its node runs. The node then applies more entries, and stops. */
+function copiedTooEarly() {
+  const directory = temporaryDirectory();
+  const store = member(10, { directory });
+  store.state.apply(appendUpTo(store, 20));
+  const copy = copyOf(directory);
+  store.state.apply(appendUpTo(store, 30));
+  const rows = dump(store.stateFile);
+  store.close();
+  const copyAgain = (wanted: RegExp) => {
+    for (const name of readdirSync(directory).filter((one) => wanted.test(one)))
+      cpSync(join(directory, name), join(copy, name), { recursive: true });
+  };
+  return { directory, copy, rows, copyAgain };
+}
+
+test('a second pass after the stop completes a copy', () => {
+  const { copy, rows, copyAgain } = copiedTooEarly();
+  copyAgain(/./);
+  expect(dump(openStore(copy).stateFile)).toEqual(rows);
+});
+
+test('a stop empties the write-ahead log of a state whose checkpoints a worker runs', async () => {
+  const directory = temporaryDirectory();
+  const store = member(10, { directory });
+  store.startCheckpoints();
+  writeCommands(store, put('/large', 'x'.repeat(3_000_000)));
+  await vi.waitFor(() => {
+    store.state.shortenLog();
+    expect(statSync(`${store.stateFile}-wal`).size).toBe(2 * 1024 ** 2);
+  }, 30_000);
+  store.close();
+  expect(statSync(`${store.stateFile}-wal`).size).toBe(0);
+  expect(JSON.parse(readFileSync(join(directory, LAST_STOP), 'utf8'))).toMatchObject({ applied: 11 });
+});
+
+test.for([
+  ['both', /\.(db|json)$/, /log\.db-wal is older .* remove all files that end in -wal/],
+  ['the state', /\.(db|json)$|^log/, /state\.db-wal is older .* remove that file/],
+] as const)(
+  'a stale write-ahead log of %s is refused, and the advice recovers all',
+  ([, wanted, refusal]) => {
+    const { copy, rows, copyAgain } = copiedTooEarly();
+    copyAgain(wanted);
+    expect(() => Store.open(copy)).toThrow(refusal);
+    expect(() => verifyDataDirectory(copy)).toThrow(refusal);
+    for (const name of readdirSync(copy)) if (name.endsWith('-wal')) rmSync(join(copy, name));
+    expect(dump(openStore(copy).stateFile)).toEqual(rows);
+  },
+);
+
+test('two databases that are both older than the last stop are refused', () => {
+  const directory = temporaryDirectory();
+  member(20, { directory }).close();
+  const older = copyOf(directory);
+  const store = Store.open(directory);
+  store.state.apply(appendUpTo(store, 30));
+  store.close();
+  for (const name of ['log.db', 'state.db']) cpSync(join(older, name), join(directory, name));
+  for (const _ of ['first start', 'second start'])
+    expect(() => Store.open(directory, { repairs: true })).toThrow('the node stopped at entry 30');
+});
+
+test.for([
+  ['after a stop', true, /\.db/],
+  ['with their side files after a crash', false, /\.db/],
+  ['after a crash', false, /\.db$/],
+] as const)('a directory whose databases were deleted %s starts no new cluster', ([, stops, deleted]) => {
+  const directory = temporaryDirectory();
+  const store = member(20, { directory });
+  if (stops) store.close();
+  const copy = copyOf(directory);
+  if (!stops && deleted.test('log.db-wal')) writeFileSync(join(copy, 'node-key'), 'key');
+  for (const name of readdirSync(copy)) if (deleted.test(name)) rmSync(join(copy, name));
+  for (const _ of ['first start', 'second start']) expect(() => Store.open(copy)).toThrow('log.db was lost');
+});
+
+test.for<[string, (directory: string) => void]>([
+  [
+    'only the databases',
+    (directory) => {
+      for (const name of ['log.db-wal', 'state.db-wal', LAST_STOP]) rmSync(join(directory, name));
+    },
+  ],
+  [
+    'a damaged record',
+    (directory) => {
+      const file = join(directory, LAST_STOP);
+      writeFileSync(file, readFileSync(file, 'utf8').replace('"committed":30', '"committed":70'));
+    },
+  ],
+  ['no state', (directory) => rmSync(join(directory, 'state.db'))],
+])('a harmless copy with %s starts, also after a crash while it catches up', ([, change]) => {
+  const { directory, rows } = copiedTooEarly();
+  change(directory);
+  const first = openStore(directory);
+  if (first.state.applied.index === 0)
+    first.state.apply(first.log.entries({ from: logIndex(1), to: logIndex(5), maxBytes: 1e6 }));
+  const second = openStore(copyOf(directory));
+  catchUp(second);
+  expect(dump(second.stateFile)).toEqual(rows);
+});
+
+test('a crash after a stop and further writes starts with those writes', () => {
+  const { directory } = copiedTooEarly();
+  const store = openStore(directory);
+  for (const last of [31, 32, 33]) {
+    store.state.apply(appendUpTo(store, last));
+    expect(openStore(copyOf(directory)).state.applied.index).toBe(last);
+  }
+});
+
+test('a verification leaves files that belong to the owner of the log', () => {
+  const { directory } = copiedTooEarly();
+  if (process.getuid?.() === 0)
+    for (const name of readdirSync(directory)) chownSync(join(directory, name), 12_345, 12_345);
+  verifyDataDirectory(directory);
+  const owners = readdirSync(directory).map((name) => statSync(join(directory, name)).uid);
+  expect(new Set(owners).size).toBe(1);
+});
