@@ -178,6 +178,13 @@ describe('a voter and a learner', () => {
       code: expect.stringMatching(/^ECONN(REFUSED|RESET)$/),
     });
 
+    // It remembers that, even if it cannot reach the new cluster after a restart.
+    await cluster.stop(2);
+    cluster.pause(1);
+    cluster.launch(2);
+    await logs(cluster, 2, /most voters in this node's membership list belong to another cluster/);
+    cluster.resume(1);
+
     await cluster.stop(2);
     rmSync(learner.dataDir, { recursive: true });
     cluster.launch(2, '--standby');

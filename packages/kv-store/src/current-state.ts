@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { assert, compareLogId, type LogId } from '@metad/raft-core';
 import type { AppliedBatch } from './apply/tables/change.ts';
 import { version } from './commands/version.ts';
+import { hasWriteOf } from './compare/same-write.ts';
 import { type Aside, createPlaceholder, positionOf } from './damaged-state.ts';
 import { type OpenFiles, stateFileName } from './data-directory.ts';
 import { createPrivately, removeDatabase, syncFile } from './files/durable-file.ts';
@@ -24,6 +25,9 @@ export interface NextState {
 
 const DISPUTED =
   'the node had to install a snapshot before a mismatch in a consistency check was resolved, so the replaced state may be the right one';
+
+const LOST_WRITES =
+  'the snapshot from the leader did not contain a write that this node had applied, so the replaced state may have the only copy of acknowledged writes';
 
 interface CurrentStateOptions {
   readonly dataDir: string;
@@ -189,7 +193,7 @@ export class CurrentState {
 
   /**
    * The changes of the repair record when a snapshot becomes the state. The snapshot is treated as a repair if it
-   * replaces a placeholder or a disputed state (see `RepairRecord.isDisputed`).
+   * replaces a placeholder, a disputed state (see `RepairRecord.isDisputed`), or a state with other writes.
    */
   #recordChanges(state: StateMachine, last: LogId, now: number): Partial<RepairRecord> {
     assert(
@@ -198,11 +202,16 @@ export class CurrentState {
     );
     const remembered = rememberedWith(this.#log, state);
     const { isDisputed } = this.#log.repairRecord;
-    if (this.#aside === null && !isDisputed) return { remembered };
+    const hasLostWrites = this.#aside === null && !isDisputed && this.#hasOtherWrites();
+    if (this.#aside === null && !isDisputed && !hasLostWrites) return { remembered };
     // `clearedVersion` came from the damaged rows, and may be too high. The next erase would then count as done, and
     // leave its values in the files.
     if (this.#log.clearedVersion > state.erasedVersion) this.#log.saveClearedVersion(version(0));
-    const lastRepair = { time: now, reason: this.#aside?.reason ?? DISPUTED };
+    const lastRepair = {
+      time: now,
+      reason: this.#aside?.reason ?? (hasLostWrites ? LOST_WRITES : DISPUTED),
+      ...(hasLostWrites && { cause: 'lostWrites' as const }),
+    };
     const damagedGeneration = this.#log.stateGeneration;
     return {
       remembered,
@@ -211,6 +220,16 @@ export class CurrentState {
       damagedGeneration,
       ...(isDisputed && { isDisputed: false }),
     };
+  }
+
+  /** Whether the next state is missing writes of this one. Raft cannot notice that, because a snapshot does not say which entries it was made from. */
+  #hasOtherWrites(): boolean {
+    try {
+      return hasWriteOf(this.#fileOf(this.#lastGeneration), this.file, this.#state.version) === false;
+    } catch {
+      // The snapshot must replace the state even if that is damaged or deleted.
+      return false;
+    }
   }
 
   #use(state: StateMachine): void {

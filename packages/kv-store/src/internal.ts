@@ -82,6 +82,7 @@ export { WireError, WireReader } from './commands/wire-reader.ts';
 export { levelOfOperations, namesMac, namesMerge, namesProfile } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
+export { hasWriteOf } from './compare/same-write.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';
 export { DAMAGED_STATE } from './damaged-state.ts';
 export type { FileSpace } from './files/database-size.ts';

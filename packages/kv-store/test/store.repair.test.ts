@@ -9,6 +9,7 @@ import { StateDatabase } from '../src/state/state-database.ts';
 import { Store, type StoreStep } from '../src/store.ts';
 import { verifyDataDirectory } from '../src/verify-directory.ts';
 import {
+  blank,
   catchUp,
   commandEntry,
   dump,
@@ -311,4 +312,16 @@ test('a repair forgets an erase that only the damaged rows knew, so that the nex
   store.setStateAside('it differs', { lasting: true });
   store.adoptRepair(receiveFrom(sender, store).last, 0);
   expect(store.log.clearedVersion).toBe(0);
+});
+
+test.for([
+  ['continues its history', clusterEntry, undefined],
+  ['has another history', (index: number) => (index === 30 ? blank(30) : clusterEntry(index)), 'lostWrites'],
+] as const)('a node keeps its state only if needed, when a snapshot %s', ([, entryAt, cause]) => {
+  const store = member(30);
+  const before = dump(store.stateFile);
+  writeSynced(store, { snapshot: receiveFrom(member(40, { entryAt }), store), entries: [], hardState: null });
+  store.removeReplacedStates();
+  expect(store.lastRepair?.cause).toBe(cause);
+  expect(store.damagedFile && dump(store.damagedFile)).toEqual(cause ? before : null);
 });

@@ -26,8 +26,8 @@ export interface Repair {
   readonly time: number;
   /** Why the state was set aside. */
   readonly reason: string;
-  /** Set if the state was intact, but its file had been deleted. */
-  readonly cause?: 'deletedFile';
+  /** Set if the state was intact: its file had been deleted, or the other voters had lost some of its writes. */
+  readonly cause?: 'deletedFile' | 'lostWrites';
 }
 
 /** The row of the table `repair` in log.db: all that must survive the loss of the state. */

@@ -190,7 +190,10 @@ export function findRepairFaults({ members }: ClusterView): Fault[] {
     const kept = file === null ? '' : `. It keeps the replaced state in ${printable(file)}`;
     return {
       fault: `node ${id} replaced its state database ${age} ago. The problem before that repair was: ${printable(reason)}${kept}`,
-      remedy: `check the disk and the memory of node ${id}`,
+      remedy:
+        cause === 'lostWrites'
+          ? 'copy that file now, and list the lost writes: see "The majority was wrong" in docs/operations/incidents.md'
+          : `check the disk and the memory of node ${id}`,
     };
   });
 }

@@ -41,7 +41,9 @@ export const LAST_REPAIR = z.object({
     .string()
     .max(64)
     .optional()
-    .describe('`deletedFile`: the data was intact, but the database file had been deleted'),
+    .describe(
+      '`deletedFile`: the data was intact, but the database file had been deleted. `lostWrites`: the snapshot from the leader was missing writes of this node',
+    ),
   kept_file: z
     .string()
     .nullable()

@@ -116,7 +116,13 @@ export class ReserveFile {
     };
     if (!existsSync(this.#dataDir) || isFree()) return;
     this.give(START_BYTES);
-    if (!isFree()) throw new StoreError('full', `${this.#dataDir}: the disk is full; free up space on it`);
+    if (isFree()) return;
+    const { bfree, bavail } = statfsSync(this.#dataDir);
+    const ofRoot =
+      bfree > bavail
+        ? '. Its last free blocks are reserved for root; on ext4, tune2fs -m 0 DEVICE releases them'
+        : '';
+    throw new StoreError('full', `${this.#dataDir}: the disk is full; free up space on it${ofRoot}`);
   }
 
   /** Writes random bytes: a file system that compresses would store zeros in almost no space. */

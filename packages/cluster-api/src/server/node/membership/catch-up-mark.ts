@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { namingFile, type Store, unlessFull } from '@metad/kv-store';
 import { removeDurably, writeDurably } from '@metad/kv-store/internal';
+import { voters } from '@metad/raft-core';
 import { logIdText, readLogIdText } from '../../peers/handshake/peer-identity.ts';
 import type { Node } from '../consensus/node.ts';
 
@@ -15,6 +16,8 @@ const FILES = {
   removed: 'removed.txt',
   /** Contains the reason why the cluster has refused an invited learner. */
   refused: 'refused.txt',
+  /** Exists if a restore has left this node behind. */
+  leftBehind: 'left-behind.txt',
 } as const;
 type Cause = keyof typeof FILES;
 
@@ -68,15 +71,16 @@ export class CatchUpMark {
   }
 
   /**
-   * Tells the node of a saved removal, and keeps the mark up to date. A node that a restore has left behind is not
-   * marked, because the restore can be rolled back. `LearnerMembership` reports the refusals of an invited learner.
+   * Tells the node of a saved removal, and keeps the mark up to date. If the restore that has left a node behind is
+   * rolled back, a leader ends that state as it ends a removal. `LearnerMembership` reports the refusals of an invited learner.
    */
   follow(node: Node, store: Pick<Store, 'state'>): void {
     const update = (): void => {
       if (node.isStopped) return;
       const { isRemoved, caughtUp } = node.state;
       try {
-        if (isRemoved && this.refusal === null && !node.isLeftBehind)
+        if (node.isLeftBehind) this.set('leftBehind', 'most voters now belong to another cluster');
+        else if (isRemoved && this.refusal === null)
           this.set('removed', logIdText(node.status().committedMembership.logId));
         else if (caughtUp && !isRemoved && this.#notes.size > 0) this.#clear(store);
         this.#save();
@@ -88,6 +92,9 @@ export class CatchUpMark {
     setInterval(update, RETRY_MS).unref();
     const membership = readLogIdText(this.#notes.get('removed'));
     if (membership !== null && node.version > 0) node.peerEvents.notMember(membership);
+    if (this.#notes.has('leftBehind'))
+      for (const voter of voters(node.status().committedMembership.membership))
+        if (voter !== node.id) node.peerEvents.otherCluster(voter);
   }
 
   /** Syncs the state first. Otherwise a power failure could leave an older state without the mark. */

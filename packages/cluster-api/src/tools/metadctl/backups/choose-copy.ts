@@ -1,5 +1,5 @@
-import { type SnapshotManifest, StateDatabase, version } from '@metad/kv-store';
-import { findDifferences, type Survivor } from '@metad/kv-store/internal';
+import type { SnapshotManifest } from '@metad/kv-store';
+import { findDifferences, hasWriteOf, type Survivor } from '@metad/kv-store/internal';
 import { voters } from '@metad/raft-core';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 
@@ -54,7 +54,7 @@ export function chooseCopy(copies: readonly Copy[]): Choice {
   for (const copy of rest) {
     const relation = relate(copy, newest);
     const isCovered = (one: Copy) =>
-      others.get(one) === relation && !one.doubt && hasWrite(one, copy, copy.manifest.version);
+      others.get(one) === relation && !one.doubt && hasWriteOf(one.file, copy.file, copy.manifest.version);
     const isRepeated = relation !== 'inconsistent' && [...others.keys()].some(isCovered);
     others.set(copy, isRepeated ? 'older' : relation);
   }
@@ -79,26 +79,12 @@ function byPreference(a: Copy, b: Copy): number {
 }
 
 function relate(copy: Copy, newest: Copy): Relation {
-  const isContained = hasWrite(newest, copy, copy.manifest.version);
+  const isContained = hasWriteOf(newest.file, copy.file, copy.manifest.version);
   if (isContained === null) return copy.hasLostWrites ? 'diverged' : 'tooOld';
   if (copy.doubt !== null) return isContained ? 'older' : 'unconfirmed';
   if (isContained)
     return findDifferences([copy.file, newest.file], 0).counts.none > 0 ? 'inconsistent' : 'older';
-  return hasWrite(newest, copy, copy.committedVersion) && !copy.hasLostWrites ? 'unconfirmed' : 'diverged';
-}
-
-/** Whether `one` has the write that created this version of `other`. Null if a history does not reach back that far. */
-function hasWrite(one: Copy, other: Copy, at: number): boolean | null {
-  if (at === 0) return true;
-  if (at > one.manifest.version) return false;
-  const [mine, theirs] = [one, other].map(({ file }) => {
-    const state = StateDatabase.open(file);
-    try {
-      const [write] = state.read((view) => view.history({ before: version(at), limit: 1 }));
-      return write?.version === at ? `${write.time} ${write.author}` : null;
-    } finally {
-      state.close();
-    }
-  });
-  return mine && theirs ? mine === theirs : null;
+  return hasWriteOf(newest.file, copy.file, copy.committedVersion) && !copy.hasLostWrites
+    ? 'unconfirmed'
+    : 'diverged';
 }
