@@ -9,7 +9,7 @@ import {
   REATTACH_LEVEL,
 } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
-import { findHostOfVm, isForeign, type KnownVm, onlyVmOf, tenantOfVm } from './tenant-rule.ts';
+import { findHostOfVm, isForeign, type KnownVm, onlyVmOf, strangersOf, tenantOfVm } from './tenant-rule.ts';
 
 // Enrollment gives a VM a host when it first requests boot files. This file says which VM an enrolled host serves, and
 // why a VM is not enrolled.
@@ -21,6 +21,8 @@ export interface Holder {
   readonly since: Version;
   /** The only VM that the host serves, or undefined if it serves any: see `onlyVmOf`. */
   readonly uuid: string | undefined;
+  /** The VMs that the host never serves: see `strangersOf`. */
+  readonly strangers?: readonly string[];
 }
 
 export function readHolder(view: StateView, nic: string): Holder | null {
@@ -29,15 +31,17 @@ export function readHolder(view: StateView, nic: string): Holder | null {
   if (binding === undefined) return null;
   const { host, since } = binding;
   const record = registry.host(host);
-  return { host, since, uuid: record && onlyVmOf(view, nic, record) };
+  const uuid = record && onlyVmOf(view, nic, record);
+  const strangers = record && uuid === undefined ? strangersOf(view, nic, record) : [];
+  return { host, since, uuid, ...(strangers.length > 0 && { strangers }) };
 }
 
 /** Whether a VM with this UUID has the MAC address of a host, but is not that host's VM. */
 export function isOtherVm(
-  holder: Pick<Holder, 'uuid'> | null | undefined,
+  holder: Pick<Holder, 'uuid' | 'strangers'> | null | undefined,
   uuid: string | undefined,
 ): boolean {
-  return holder?.uuid !== undefined && holder.uuid !== uuid;
+  return holder?.uuid === undefined ? holder?.strangers?.includes(uuid ?? '') === true : holder.uuid !== uuid;
 }
 
 /** Whether any NIC of a running VM gets metadata. */

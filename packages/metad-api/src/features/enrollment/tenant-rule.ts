@@ -33,11 +33,12 @@ export interface KnownVm extends Omit<VmFacts, 'network'> {
   readonly home?: string | undefined;
 }
 
-export function recordNameOf(nic: string): string {
-  return `${TENANT_RECORDS}${addressOf(nic)}@${networkNameOf(nic)}`;
+/** The name of the record of a NIC's host. With `uuid`, it is that of a VM that has the NIC, but not its host. */
+export function recordNameOf(nic: string, uuid?: string): string {
+  return `${TENANT_RECORDS}${addressOf(nic)}@${networkNameOf(nic)}${uuid === undefined ? '' : `/${uuid}`}`;
 }
 
-function recordOf(view: StateView, nic: string, { id }: HostRecord): TenantRecord | undefined {
+export function recordOf(view: StateView, nic: string, { id }: HostRecord): TenantRecord | undefined {
   const record: TenantRecord = JSON.parse(view.setting(recordNameOf(nic)) || '{}');
   return record.host === id ? record : undefined;
 }
@@ -61,6 +62,14 @@ export function onlyVmOf(view: StateView, nic: string, host: HostRecord): string
   if (host.enrolled) return host.enrolled.uuid;
   const record = recordOf(view, nic, host);
   return record && isForeign(view, tenantOfHost(view, host), nic) ? record.uuid : undefined;
+}
+
+/** Returns the UUIDs of the VMs that have the MAC address of a registered host, but were left behind by another tenant. */
+export function strangersOf(view: StateView, nic: string, host: HostRecord): string[] {
+  return view.settings(recordNameOf(nic, '')).flatMap(([, text]) => {
+    const { tenant, uuid }: TenantRecord = JSON.parse(text);
+    return [tenant, ''].includes(tenantOfHost(view, host)) ? [] : uuid;
+  });
 }
 
 /** Whether the network of `nic` belongs to another tenant. An unknown tenant, which is '', differs from no other. */

@@ -1,3 +1,5 @@
+import { unescape as decodePercent } from 'node:querystring';
+
 // Splits a MIME message as Python's `email` package does, which cloud-init and cloudbase-init use. Libraries for mail
 // repair the very mistakes that make these agents lose a part.
 
@@ -5,6 +7,8 @@ export interface MimePart {
   /** In lower case, without parameters. */
   readonly type: string;
   readonly filename: string | undefined;
+  /** The name in `filename*` (RFC 2231), which Python uses for names that are not ASCII. */
+  readonly extendedName?: string | undefined;
   readonly content: Buffer;
   /** Whether the content was written as base64 or quoted-printable. */
   readonly isEncoded: boolean;
@@ -42,9 +46,18 @@ export function* mimeParts(text: string, depth = 0): Generator<MimePart | string
     const encoding = header('content-transfer-encoding').toLowerCase();
     const decoded = decode(body, encoding);
     const filename = parameter(header('content-disposition'), 'filename') ?? parameter(contentType, 'name');
+    const extended = parameter(header('content-disposition'), 'filename\\*');
+    const extendedName = extended && decodePercent(extended.replace(/^.*'/, ''));
     const isEncoded = decoded !== null && !/[\x80-\xff]/.test(body);
     const hasInvalidBase64 = encoding === 'base64' && !isEncoded;
-    yield { type, filename, content: decoded ?? Buffer.from(body, 'latin1'), isEncoded, hasInvalidBase64 };
+    yield {
+      type,
+      filename,
+      extendedName,
+      content: decoded ?? Buffer.from(body, 'latin1'),
+      isEncoded,
+      hasInvalidBase64,
+    };
   }
 }
 

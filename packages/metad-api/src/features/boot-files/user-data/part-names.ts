@@ -14,8 +14,8 @@ export interface SplitFile {
 const USER_SCRIPTS = 'text/x-shellscript';
 
 /** The name under which cloud-init would store a part if its file were not joined. */
-export function originalNameOf({ filename }: MimePart, index: number): string {
-  const name = filename || `part-${String(index + 1).padStart(3, '0')}`;
+export function originalNameOf({ filename, extendedName }: MimePart, index: number): string {
+  const name = filename || extendedName || `part-${String(index + 1).padStart(3, '0')}`;
   return name.replaceAll('/', '_').replace(/[^\w.()-]/g, '');
 }
 

@@ -9,10 +9,10 @@ import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { formatList } from '../../gateways/status/gateway-problems.ts';
 import { runningVmsOf } from '../../gateways/status/vm-index.ts';
 import { parseNetwork } from '../../networks/networks.ts';
-import { isServed } from '../enrollment.ts';
+import { isOtherVm, isServed, readHolder } from '../enrollment.ts';
 import {
-  onlyVmOf,
   recordNameOf,
+  recordOf,
   TENANT_RECORDS,
   type TenantRecord,
   tenantOfHost,
@@ -33,6 +33,14 @@ interface TenantChange {
   readonly to: string;
 }
 
+interface LeftBehind {
+  readonly records: Map<string, string>;
+  readonly hosts: string[];
+  readonly vms: string[];
+  /** Whether one of the VMs has the MAC address of another VM's host. */
+  hasStranger: boolean;
+}
+
 /** Returns the operations with those that store the records, and warnings about the hosts and VMs that stay behind. */
 export async function reviewTenantChanges(
   operations: Operations,
@@ -45,13 +53,22 @@ export async function reviewTenantChanges(
   const stored = new Map(feed.read((view) => view.settings(TENANT_RECORDS)));
   const [settings, warnings]: [Setting[], string[]] = [[], []];
   for (const change of changes) {
-    const { network, to } = change;
-    const { records, hosts, vms } = await inTurns(findLeftBehind(change, parts));
+    const { network, from, to } = change;
+    const unknown = from && to ? feed.read((view) => parts.gatewayWatch.withoutReport(view, network)) : [];
+    if (unknown.length > 0)
+      return refuse({
+        reason: 'conflict',
+        message: `the network ${quote(network)} cannot pass to another tenant yet, because ${formatList('its running VMs are unknown on the gateways', unknown)}; wait until metadctl gateway list shows them as up. If a hypervisor is shut down, run metadctl gateway off NAME`,
+      });
+    const { records, hosts, vms, hasStranger } = await inTurns(findLeftBehind(change, parts));
     const added = [...records].filter(([name, text]) => stored.get(name) !== text);
-    const dropped = [...stored.keys()].filter((name) => name.endsWith(`@${network}`) && !records.has(name));
+    const dropped = [...stored.keys()].filter(
+      (name) => `${name}/`.includes(`@${network}/`) && !records.has(name),
+    );
     settings.push(...added, ...dropped.map((name): Setting => [name, '']));
-    if (to === '') continue;
-    const start = `the network ${quote(network)} passes to the tenant ${quote(to)}, but leaves behind`;
+    if (to === '' && !hasStranger) continue;
+    const passes = to ? `passes to the tenant ${quote(to)}` : 'loses its tenant';
+    const start = `the network ${quote(network)} ${passes}, but leaves behind`;
     const [ofHosts, ofVms] = [
       formatList(`${start} the hosts`, hosts),
       formatList(`${start} the running VMs`, vms),
@@ -60,7 +77,7 @@ export async function reviewTenantChanges(
     if (isUndo(operations) && added.length > 0)
       return refuse({
         reason: 'conflict',
-        message: `with this undo, ${ofHosts || ofVms}. An undo cannot record their tenant; use metadctl network set or metadctl profile set instead`,
+        message: `with this undo, ${ofVms || ofHosts}. An undo cannot record their tenant; use metadctl network set or metadctl profile set instead`,
       });
     if (ofHosts)
       warnings.push(
@@ -96,12 +113,11 @@ function findTenantChanges(view: StateView, operations: Operations, { networks }
 function* findLeftBehind(
   { network, from, to }: TenantChange,
   { feed, gatewayContacts }: Parts,
-): Steps<{ records: Map<string, string>; hosts: string[]; vms: string[] }> {
-  const found = { records: new Map<string, string>(), hosts: [] as string[], vms: [] as string[] };
-  const keep = (nic: string, record: TenantRecord) =>
-    found.records.set(recordNameOf(nic), JSON.stringify(record));
+): Steps<LeftBehind> {
+  const found: LeftBehind = { records: new Map(), hosts: [], vms: [], hasStranger: false };
+  const keep = (name: string, record: TenantRecord) => found.records.set(name, JSON.stringify(record));
   const running = runningIn(network, gatewayContacts);
-  const uuids = new Map(running.map(({ nic, uuid }) => [nic, uuid]));
+  const byNic = Map.groupBy(running, ({ nic }) => nic);
   let after: string | undefined;
   do {
     feed.read((view) => {
@@ -117,21 +133,25 @@ function* findLeftBehind(
         for (const nic of host.addresses.filter(
           (one) => isMacClient(one) && networkNameOf(one) === network,
         )) {
-          // The UUID of a stopped VM is known only if it is the instance id.
-          const uuid = onlyVmOf(view, nic, host) || uuids.get(nic) || lowerAscii(host.instanceId);
-          keep(nic, { tenant, uuid, host: host.id });
+          const own = byNic.get(nic)?.find(({ uuid }) => isServed(view, { nics: [nic], uuid }));
+          // The UUID of a stopped VM is known only from an earlier change, or if it is the instance id.
+          const uuid = own?.uuid || recordOf(view, nic, host)?.uuid || lowerAscii(host.instanceId);
+          keep(recordNameOf(nic), { tenant, uuid, host: host.id });
         }
       }
     });
     yield;
   } while (after !== undefined);
   for (const { nic, title, ...vm } of running) {
-    const tenant = feed.read((view) => (isServed(view, vm) ? '' : tenantOfVm(view, vm) || from));
+    const isStranger = feed.read((view) => isOtherVm(readHolder(view, nic), vm.uuid));
+    const tenant = feed.read((view) =>
+      isServed(view, vm) && !isStranger ? '' : tenantOfVm(view, vm) || from,
+    );
     yield;
     if (tenant === '' || tenant === to) continue;
-    if (found.vms.at(-1) !== title) found.vms.push(title);
-    // The record of a host must stay, even if another VM has its MAC address.
-    if (!found.records.has(recordNameOf(nic))) keep(nic, { tenant, uuid: vm.uuid });
+    found.vms.push(title);
+    found.hasStranger ||= isStranger;
+    keep(recordNameOf(nic, vm.uuid), { tenant, uuid: vm.uuid });
   }
   return found;
 }
@@ -147,7 +167,7 @@ function runningIn(network: string, { endpoints }: GatewayContacts) {
     return [...unserved, ...runningVmsOf(source, report)].flatMap((vm) =>
       vm.nics
         .filter((nic) => networkNameOf(nic) === network)
-        .map((nic) => ({ ...vm, nic, tags: [], title: `${quote(vm.name || nic)} on ${gateway}` })),
+        .map((nic) => ({ ...vm, nic, tags: [], title: `${quote(vm.name || nic)} on ${gateway} (${nic})` })),
     );
   });
 }

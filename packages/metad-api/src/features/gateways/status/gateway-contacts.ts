@@ -4,7 +4,7 @@ import type { Clock } from '../../../core/wait/deadlines.ts';
 import { isOtherVm } from '../../enrollment/enrollment.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
 import { type GatewayReport, readReport, type ServedNic, shortened, textOf } from './gateway-report.ts';
-import { VmIndex } from './vm-index.ts';
+import { type SeenVm, VmIndex } from './vm-index.ts';
 
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
 // keeps those reports, indexed by gateway and by NIC. A NIC is identified by its client name.
@@ -78,6 +78,11 @@ export class GatewayContacts {
 
   isRecent(time: number): boolean {
     return this.#clock.now() - time < SILENCE_MS;
+  }
+
+  /** For how long this node has known that a VM runs with this NIC. */
+  runningMs({ source }: SeenVm, nic: string): number {
+    return this.#clock.now() - (source.presentSince?.get(nic) ?? Infinity);
   }
 
   at(name: string, address: string): GatewayEndpoint | undefined {

@@ -98,7 +98,7 @@ export function problemsOf(
     ),
     unserved: [
       formatList('does not serve the running VMs', bodies.flatMap(unservedVmsOf)),
-      formatList('does not serve running VMs with the MAC addresses of the hosts', unserved),
+      formatList('does not serve running VMs with the MAC addresses or UUIDs of the hosts', unserved),
     ]
       .filter(Boolean)
       .join('; it '),

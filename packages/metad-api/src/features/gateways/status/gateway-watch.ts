@@ -113,6 +113,14 @@ export class GatewayWatch {
     if (freshness.findProblem() === null) await stepwise(this.#unserved.update());
   }
 
+  /** Lists the gateways of a network that should be running, but whose last report no node has. */
+  withoutReport(view: StateView, network: string): string[] {
+    const names = this.#parts.gateways.keys(view).flatMap((key) => (key.reads(network) ? key.name : []));
+    return this.#collect(view)
+      .filter(({ name, wasSeen, markedOff }) => names.includes(name) && wasSeen && markedOff === null)
+      .flatMap(({ name, endpoints }) => (endpoints.length === 0 ? name : []));
+  }
+
   list(view: StateView): GatewayStatusList {
     // Release 0.6.0 responds to an unknown query like a node that does not serve.
     const otherCause = supportsFlags(view) ? '' : ', or its release is too old';

@@ -15,6 +15,8 @@ import type { SeenVm, VmLookup } from './vm-index.ts';
 
 const MAX_EXAMPLES = 3;
 const NEAR_LIMIT = 0.9;
+/** A new VM has this long to request its boot files, or to be registered. */
+const FIRST_BOOT_MS = 300_000;
 
 /** Why a NIC of a running VM gets no host. If the VM is the best match of the host in its way, that host's remedy applies. */
 export function refusalOf(
@@ -31,7 +33,8 @@ export function refusalOf(
   const { cause, host: name = '' } = notEnrolled;
   const host = view.registry().host(name);
   const condition = host && conditionOf(view, name, host, vms);
-  const isReady = condition?.command && condition.vm?.uuid === uuid && condition.vm.nics.includes(nic);
+  const hasRemedy = condition?.command || (cause === 'uuidTaken' && condition?.code === 'otherTenant');
+  const isReady = hasRemedy && condition.vm?.uuid === uuid && condition.vm.nics.includes(nic);
   return { cause, problem: advice.problem, remedy: (isReady ? condition.remedy : advice.remedy) ?? '' };
 }
 
@@ -40,16 +43,29 @@ export function countEnrolled(view: StateView, network: string): number {
 }
 
 /**
- * Returns null if the VM gets metadata on any NIC, or would get a host at its first request. Nothing shows that a VM
- * needs metadata if it has no host anywhere, and none of its networks enrolls.
+ * Returns null if the VM gets metadata on any NIC, or is new and can still get a host. Nothing shows that a VM needs
+ * metadata if it has no host anywhere, and none of its networks enrolls or holds unregistered guests.
  */
-function findRefusal(view: StateView, vm: SeenVm, vms: VmLookup, counts: EnrolledCounts) {
+function findRefusal(view: StateView, vm: SeenVm, contacts: GatewayContacts, counts: EnrolledCounts) {
   if (isServed(view, vm)) return null;
   const refusals = [];
   for (const nic of vm.nics) {
-    const refusal = refusalOf(view, nic, vm, vms, counts);
+    const refusal = refusalOf(view, nic, vm, contacts.vms, counts);
+    const { enroll, holdUnregistered } = readNetwork(view, networkNameOf(nic)) ?? {};
+    const isOverdue = contacts.runningMs(vm, nic) >= FIRST_BOOT_MS;
     if (refusal !== null) refusals.push({ ...refusal, nic });
-    else if (readNetwork(view, networkNameOf(nic))?.enroll) return null;
+    else if (enroll) {
+      const advice = enrollmentAdvice({ notEnrolled: { cause: 'notAsked', nic }, reason: null });
+      return isOverdue && advice ? { nic, problem: advice.problem, remedy: advice.remedy ?? '' } : null;
+    } else if (holdUnregistered && isOverdue) {
+      const remedy = `register it with metadctl host add NAME ${nic}`;
+      refusals.push({
+        cause: 'unregistered',
+        nic,
+        problem: 'not registered, so its boot has to wait',
+        remedy,
+      });
+    }
   }
   // The remedy for a NIC in a network of the VM's own tenant is the most useful.
   return refusals.find(({ cause }) => cause !== 'otherTenant') ?? refusals[0] ?? null;
@@ -59,7 +75,7 @@ function findRefusal(view: StateView, vm: SeenVm, vms: VmLookup, counts: Enrolle
 export function* readEnrollment({
   feed,
   networks,
-  gatewayContacts: { vms },
+  gatewayContacts,
 }: {
   readonly feed: ChangeFeed;
   readonly networks: Networks;
@@ -80,10 +96,10 @@ export function* readEnrollment({
     if (meter.shouldYieldAfter(QUERY_COST + status.hosts)) yield;
     if (!feed.isLive) return [];
   }
-  for (const vm of vms.all()) {
+  for (const vm of gatewayContacts.vms.all()) {
     if (meter.shouldYieldAfter(1 + 4 * QUERY_COST * vm.nics.length)) yield;
     if (!feed.isLive) return [];
-    const refusal = vm.nics.length > 0 && feed.read((view) => findRefusal(view, vm, vms, counts));
+    const refusal = vm.nics.length > 0 && feed.read((view) => findRefusal(view, vm, gatewayContacts, counts));
     // During a migration, two gateways report the VM.
     if (!refusal || seen.has(refusal.nic + vm.uuid)) continue;
     const { nic, problem, remedy } = refusal;

@@ -1,4 +1,5 @@
 import type { StateView } from '@metad/kv-store';
+import { hostsWithUuid } from '@metad/kv-store/internal';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
@@ -59,9 +60,10 @@ export class UnservedHosts {
 }
 
 /** If the gateway does not know the NIC's network, a host in any network may be that of its VM. */
-function ownersOf(view: StateView, { mac, network, pinnedNetwork }: UnservedNic): Owner[] {
+function ownersOf(view: StateView, { mac, uuid, network, pinnedNetwork }: UnservedNic): Owner[] {
   const [registry, known] = [view.registry(), network || pinnedNetwork];
   return (known ? [inNetwork(mac, known)] : registry.clientsWithMac(mac))
     .flatMap((client) => registry.binding(client)?.host ?? [])
+    .concat(uuid ? hostsWithUuid(registry, uuid) : [])
     .map((name) => ({ name, addresses: registry.host(name)?.addresses ?? [] }));
 }

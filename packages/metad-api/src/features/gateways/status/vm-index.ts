@@ -8,7 +8,12 @@ import type { GatewayReport, ListedVm } from './gateway-report.ts';
 /** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
 export interface SeenVm extends Readonly<ListedVm>, Pick<KnownVm, 'otherMacs' | 'home'> {
   /** The gateway, and when it last confirmed its list. See `GatewayEndpoint`. */
-  readonly source: { readonly name: string; readonly confirmedAt: number; readonly isUntrusted?: boolean };
+  readonly source: {
+    readonly name: string;
+    readonly confirmedAt: number;
+    readonly isUntrusted?: boolean;
+    readonly presentSince?: ReadonlyMap<string, number>;
+  };
   /** The present one of its `uuids`, or ''. */
   readonly uuid: string;
   /** Its served NICs, as clients. */

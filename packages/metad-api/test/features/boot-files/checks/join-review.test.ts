@@ -72,6 +72,18 @@ test.for([
   expect(folder.sort().map(([, line]) => line)).toEqual(order);
 });
 
+test('a script whose name is not ASCII sorts by the rest of its name, as in cloud-init', async () => {
+  const { must, served } = await stacked();
+  const scripts = ['filename="Z.sh"', "filename*=utf-8''%C3%BC.sh"].map(
+    (name, i) => `--b\nContent-Disposition: attachment; ${name}\n\n#!/bin/sh\nscript ${i}\n`,
+  );
+  const head = 'Content-Type: multipart/mixed; boundary=b\nMIME-Version: 1.0\n\n';
+  await must(`PUT ${BASE}`, having(`${head}${scripts.join('')}--b--`));
+  await must(`PATCH ${HOST}`, { ...having('#!/bin/sh\nlater'), merge: true });
+  const parts = [...(await served()).matchAll(/filename="(.*)"\n.*\n\n#!.*\n(.*)/g)].map((one) => one.slice(1));
+  expect(parts.sort().map(([, line]) => line)).toEqual(['script 1', 'script 0', 'later']);
+});
+
 test("each of two files keeps its scripts on their side of the file's own runcmd", async () => {
   const { must, served } = await stacked();
   const head = 'Content-Type: multipart/mixed; boundary=b\nMIME-Version: 1.0\n\n';
