@@ -141,8 +141,7 @@ const STORIES: Readonly<Record<string, () => Story | Promise<Story>>> = {
   'DELETE /v1/networks/{name}': () => removed(NETWORK),
   'PATCH /v1/networks/{name}': () => replaced('PATCH /v1/networks/green', { maxLag: 6 }, { maxLag: 7 }),
   'PUT /v1/gateways/{name}': () => created(gateway('hv1'), '/v1/gateways'),
-  // The revocation is computed from the keys, so its late attempt looks like another request.
-  'DELETE /v1/gateways/{name}': () => ({ ...removed(gateway('hv2'), '/v1/gateways'), status: 422 }),
+  'DELETE /v1/gateways/{name}': () => removed(gateway('hv2'), '/v1/gateways'),
   'PATCH /v1/gateways': () => ({
     before: [gateway('hv3')],
     write: ['PATCH /v1/gateways', { gateways: ['hv3'], add: [BLUE] }],
@@ -182,7 +181,7 @@ const STORIES: Readonly<Record<string, () => Story | Promise<Story>>> = {
 const WITHOUT_STORY = [
   // It needs a gateway. See gateway-watch.test.ts in metad-api.
   'PUT /v1/enrollments/{address}',
-  // Nothing makes a revoked invitation valid again.
+  // It cannot be reversed: nothing makes a revoked invitation valid again.
   'DELETE /v1/cluster/invitations/{id}',
 ];
 
@@ -267,4 +266,21 @@ test('a late attempt to create a token does not displace a newer token, and rest
   await run(['DELETE /v1/credentials/app']);
   expect((await start(1, create, 'second')).status).toBe(409);
   expect(await read('/v1/credentials')).not.toContain('"app"');
+});
+
+test.for<[string, () => Step]>([
+  ['credentials/twice', () => ['PUT /v1/credentials/twice', { scopes: { read: true } }]],
+  ['gateways/twice', () => gateway('twice')],
+])('a repeated revocation of %s succeeds, and spares what was created since', async ([name, create]) => {
+  const list = `/v1/${name.split('/')[0]}`;
+  for (const query of ['?keep=newest', '']) {
+    const [revoke, key]: [Step, string] = [[`DELETE /v1/${name}${query}`], randomUUID()];
+    for (const step of [create(), create()]) await run(step);
+    await run(revoke, key);
+    expect((await run(revoke, key)).headers['idempotency-replayed']).toBe('true');
+    await run(create());
+    const before = await read(list);
+    expect((await run(revoke, key)).headers['idempotency-replayed']).toBe('true');
+    expect(await read(list)).toBe(before);
+  }
 });

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -106,6 +108,9 @@ describe.for([
       };
       await expectNothingOld();
       await cluster.kill9(...plan.crashed);
+      // A node that began to join with release 0.9.0 has no mark.
+      for (const id of round === 0 ? plan.crashed : [])
+        rmSync(join(cluster.node(id).dataDir, 'joining.txt'), { force: true });
       for (const id of plan.crashed) cluster.launch(id);
       await expectNothingOld();
 

@@ -222,11 +222,12 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
     const credentialsOfName = parts.feed
       .read(credentialsIn)
       .filter(({ credential }) => credential.name === name);
-    if (credentialsOfName.length === 0)
+    const requestKey = requestKeyOf(c, query.keep);
+    if (credentialsOfName.length === 0 && !parts.feed.read((view) => view.request(requestKey)))
       return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
     const revoked = query.keep === undefined ? credentialsOfName : olderTokens(credentialsOfName);
     const settings = parts.feed.read((view) => removalOf(view, revoked));
-    return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
+    return write(c, { operations: [{ type: 'setSettings', settings }], requestKey }, parts);
   });
 }
 

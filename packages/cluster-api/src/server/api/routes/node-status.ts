@@ -168,7 +168,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
     config_invalid: configOnDisk.isInvalid,
     exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),
     stale: isStale(parts),
-    serving: serving.reason ?? serving.state,
+    serving: membership.nodes.size === 0 ? 'noCluster' : (serving.reason ?? serving.state),
     sync_fault: parts.syncProbe.fault,
     delays_ms: parts.delayMeter.delays,
     slow: slowness && { cause: slowness.cause, delay_ms: slowness.delayMs, fastest_ms: slowness.fastestMs },

@@ -112,7 +112,9 @@ export class Node {
       initial: this.#raft.place(),
       readBarrier: () => this.#barrier(),
       lastStateTicks: options.lastStateTicks,
-      hasState: () => this.version > 0 && !options.mustCatchUp?.(),
+      // A directory of release 0.9.0 or earlier has no mark, but its state may end before this node was added.
+      hasState: () =>
+        this.version > 0 && !options.mustCatchUp?.() && options.store.state.membership.membership.nodes.has(this.id),
       logger: options.logger,
     });
     this.peerEvents = new PeerEvents(this.#loop, this.#raft, this.#state);

@@ -244,8 +244,12 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
     if (problem !== null) return respond(c, problem);
     const name = c.var.path.slice(1);
     const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
+    const { keep } = c.req.valid('query');
+    const requestKey = requestKeyOf(c, keep);
+    if (parts.feed.read((view) => view.request(requestKey)))
+      return write(c, { operations: [{ type: 'setSettings', settings: [] }], requestKey }, parts);
     if (keys.length === 0) return respond(c, noGateway(name));
-    const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
+    const revoked = keep === undefined ? keys : keys.slice(0, -1);
     const now = clusterTimeOf(parts.replica);
     const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
     if (revoked === keys) settings.push(gatewayFlag('heard', name, null), gatewayFlag('off', name, null));
@@ -259,7 +263,7 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
           assigned.map(specOf),
         ),
       );
-    return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
+    return write(c, { operations: [{ type: 'setSettings', settings }], warnings, requestKey }, parts);
   });
 }
 
