@@ -9,6 +9,9 @@ import type { RaftState } from './state.ts';
  * once the sync has taken twice as long as those recent syncs, because the disk may hang by now.
  */
 
+/** In election timeouts: the longest sync for which the first pause after a vote allows. */
+const FIRST_LIMIT_TIMEOUTS = 5;
+
 /** These messages promise nothing about the sender's disk, except that it has the current term. */
 const NEED_ONLY_THE_TERM: ReadonlySet<Message['type']> = new Set([
   'heartbeat',
@@ -39,8 +42,13 @@ export function takeMessagesDuringSync({ syncTimer, outbox, persisted, term, log
  * voters may be slow too, and each voter may need two syncs to vote. Two rival candidates that timed out earlier would
  * grant each other's pre-votes, and depose the winner in every term. The random part of the pause keeps their next
  * campaigns apart.
+ *
+ * The disk may have recovered from two long stalls, so the pause has a limit. The limit doubles with each term without a
+ * leader, until it is long enough for disks that stay slow.
  */
 export function awaitSlowVoters(state: RaftState): void {
-  const { steadyTicks } = state.syncTimer;
+  const failedTerms = Math.max(0, state.term - state.log.last.term - 1);
+  const maxTicks = FIRST_LIMIT_TIMEOUTS * state.config.electionTimeoutTicks * 2 ** failedTerms;
+  const steadyTicks = Math.min(state.syncTimer.steadyTicks, maxTicks);
   state.voteWaitTicks = steadyTicks === 0 ? 0 : Math.floor(steadyTicks * (2 + 2 * state.config.random()));
 }

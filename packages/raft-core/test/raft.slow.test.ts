@@ -58,6 +58,25 @@ describe('an election with slow disks', () => {
     expect(solo.status.role).toBe('preCandidate');
   });
 
+  test.for([
+    [2, 165],
+    [3, 315],
+  ] as const)(
+    'after two long stalls, the pause of a candidate from term %i is limited to %i ticks',
+    ([term, ticks]) => {
+      const solo = new Solo();
+      solo.raft.step(append(solo, { from: 2, term, previous: [1, 1], terms: [2] }));
+      syncFor(solo, 300);
+      solo.raft.campaign();
+      solo.raft.step({ type: 'requestPreVoteResponse', ...solo.envelope(3, term + 1), granted: true });
+      syncFor(solo, 300);
+      solo.tick(ticks - 1);
+      expect(solo.status.role).toBe('candidate');
+      solo.tick(1);
+      expect(solo.status.role).toBe('preCandidate');
+    },
+  );
+
   test('a sole voter waits for its own vote', () => {
     const solo = new Solo({ voters: [1] });
     solo.raft.campaign();

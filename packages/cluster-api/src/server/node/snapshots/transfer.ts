@@ -98,7 +98,8 @@ export class SnapshotTransfer {
           };
         isOfferAccepted = true;
       } else if (isOfferAccepted && this.#maySend()) {
-        await this.#sendNext();
+        const end = await this.#sendNext();
+        if (end !== null) return end;
       } else {
         const end = await this.#wait();
         if (end !== null) return end;
@@ -145,15 +146,18 @@ export class SnapshotTransfer {
     return { fileBytes: bytes.byteLength, wire };
   }
 
-  async #sendNext(): Promise<void> {
+  /** Returns null if the transfer continues, or else how it ends. */
+  async #sendNext(): Promise<TransferOutcome | null> {
     const { id, channel, reader, message, onSent, runtime, rateLimit } = this.#options;
     if (this.#next >= reader.manifest.bytes) {
       this.#hasSentFinish = true;
       channel.send({ type: 'finish', id, message: { ...message(), snapshot: reader.manifest.meta } });
-      return;
+      return null;
     }
     const offset = this.#next;
-    const [{ fileBytes, wire }] = await Promise.all([this.#chunks.next(offset), channel.quiet()]);
+    const [{ fileBytes, wire }, isQuiet] = await Promise.all([this.#chunks.next(offset), this.#awaitQuiet()]);
+    // A peer that still responds is only slow.
+    if (!isQuiet) return this.#answers.length > 0 && !this.#closedOrAborted.aborted ? null : this.#failure();
     if (fileBytes === 0) throw new Error('the snapshot file has become shorter');
     const waitMs = rateLimit.reserve(wire.bytes.byteLength);
     if (waitMs > 0) {
@@ -165,13 +169,34 @@ export class SnapshotTransfer {
     onSent(fileBytes);
     this.#next = offset + fileBytes;
     this.#window?.sent(this.#next, runtime.now());
+    return null;
+  }
+
+  /** Resolves to false if the link's queue does not drain in time, or the transfer is aborted. */
+  async #awaitQuiet(): Promise<boolean> {
+    const { runtime, channel, limits } = this.#options;
+    if (this.#closedOrAborted.aborted) return false;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const giveUp = () => resolve(false);
+    const timer = runtime.after(limits.stallMs, giveUp);
+    this.#closedOrAborted.addEventListener('abort', giveUp);
+    try {
+      return await Promise.race([promise, channel.quiet().then(() => true)]);
+    } finally {
+      timer.cancel();
+      this.#closedOrAborted.removeEventListener('abort', giveUp);
+    }
   }
 
   /** Waits for a response from the peer. Returns null when there is one, or else how the transfer ends. */
   async #wait(): Promise<TransferOutcome | null> {
-    const { channel, limits, signal } = this.#options;
     await this.#answered();
-    if (this.#answers.length > 0) return null;
+    return this.#answers.length > 0 ? null : this.#failure();
+  }
+
+  /** Why a wait has ended without success. */
+  #failure(): TransferOutcome {
+    const { channel, limits, signal } = this.#options;
     if (channel.closed.aborted) return { type: 'broken' };
     const timedOut = `the peer has not responded for ${limits.stallMs} ms`;
     return { type: 'failed', reason: signal.aborted ? String(signal.reason) : timedOut };

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { isMap, isNode, parseDocument } from 'yaml';
 import { formatAddress, parseAddress } from '../../../common/values/address.ts';
 import { parseConfigFile } from '../../../server/for-tools.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -102,15 +103,32 @@ export function movedSettings(text: string, node: RecordedNode, record: ClusterR
 
 const STANDBY = { initial_cluster: undefined, standby: true };
 
-/** Replaces or appends settings in their text. Undefined removes one. */
+/** Replaces or appends settings, whose values are YAML texts. Undefined removes one. All other lines stay as they are. */
 export function withSettings(text: string, changes: Readonly<Record<string, unknown>>): string {
-  let result = text.replace(/\n?$/, '\n');
+  let result = withPlainLayout(text).replace(/\n?$/, '\n');
   for (const [name, value] of Object.entries(changes)) {
     const line = value === undefined ? '' : `${name}: ${value}\n`;
-    const entry = new RegExp(`^${name.replaceAll('_', '[_-]')}:[^\\n]*\\n(?:[ \\t-][^\\n]*\\n)*`, 'm');
-    result = entry.test(result) ? result.replace(entry, () => line) : result + line;
+    const { contents } = parseDocument(result);
+    const entry = isMap(contents)
+      ? contents.items.find(({ key }) => String(key).replaceAll('-', '_') === name)
+      : undefined;
+    const start = entry?.key.range[0] ?? result.length;
+    const valueEnd = (isNode(entry?.value) ? entry.value : entry?.key)?.range[1] ?? result.length;
+    result = result.slice(0, start) + line + result.slice(result.indexOf('\n', valueEnd - 1) + 1);
   }
   return result;
+}
+
+/** Rewrites JSON, indented settings or an end marker, so that each setting begins a line and a new one can follow. */
+function withPlainLayout(text: string): string {
+  const document = parseDocument(text);
+  const { contents, directives } = document;
+  if (!isMap(contents) || document.errors.length > 0) return text;
+  const isIndented = text[contents.range[0] - 1] === ' ';
+  if (!contents.flow && !isIndented && !directives.docEnd) return text;
+  contents.flow = false;
+  directives.docEnd = false;
+  return document.toString({ lineWidth: 0 });
 }
 
 export function settingsIn(text: string, name: string): Settings {
