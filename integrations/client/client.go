@@ -15,6 +15,8 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"metad/integrations/internal/lookup"
 )
 
 const (
@@ -62,9 +64,12 @@ func New(options Options) (*Client, error) {
 		}
 		nodes[i] = node
 	}
+	names := new(lookup.Names)
 	// A bare transport follows no redirect, and takes no proxy from the environment.
 	transport := &http.Transport{
-		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return names.Dial(ctx, &net.Dialer{Timeout: connectTimeout}, address)
+		},
 		TLSClientConfig:        options.TLS,
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: maxHeaderBytes,
@@ -120,6 +125,9 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	defer cancel()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
+	if node.Scheme == "http" && (r.header.Get("Authorization") != "" || r.header.Get(tokenHeader) != "") {
+		ctx = lookup.NeedFreshAddress(ctx)
+	}
 	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())
 	target.RawQuery = r.query.Encode()
 	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), bytes.NewReader(r.body))

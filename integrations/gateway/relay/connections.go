@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"metad/integrations/client"
+	"metad/integrations/internal/lookup"
 )
 
 const (
@@ -31,6 +32,9 @@ const (
 	streamWindowBytes     = 128 << 10
 	connectionWindowBytes = 1 << 30
 )
+
+// All pools share the known addresses, because a pool may be created during an outage of DNS.
+var names lookup.Names
 
 // pool has the connections to one node: usually one with HTTP/2, or one for each open request if the node has only
 // HTTP/1.1. It does not use the pool of http.Transport, which repeats requests by its own rules.
@@ -158,8 +162,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(l.dialTimeout.Milliseconds()))
 		})
 	}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged}, Config: p.tlsConfig}
-	dialed, err := dialer.DialContext(ctx, "tcp", p.address)
+	dialed, err := p.dialTLS(ctx, &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged})
 	if err != nil {
 		// Go exports no error type for a TLS alert from the peer. Alert 120 is no_application_protocol.
 		if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Err.Error() == tls.AlertError(120).Error() {
@@ -171,7 +174,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 		return nil, client.ExplainExpiry(err)
 	}
 	p.handshakes.Add(1)
-	tlsConn := abruptConn{dialed.(*tls.Conn)}
+	tlsConn := abruptConn{dialed}
 	chosen := tlsConn.ConnectionState().NegotiatedProtocol
 	if chosen != protocol && chosen != oldProtocol {
 		tlsConn.Close()
@@ -198,6 +201,26 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 	conn := &nodeConn{ClientConn: opened, isHTTP2: chosen == protocol, usedAt: time.Now()}
 	conn.socket, _ = tlsConn.NetConn().(syscall.Conn).SyscallConn()
 	conn.trace.GotFirstResponseByte = func() { conn.lostResponses.Add(1) }
+	return conn, nil
+}
+
+// dialTLS may use an old address of the node, because TLS verifies the node before the gateway sends its credential.
+func (p *pool) dialTLS(ctx context.Context, dialer *net.Dialer) (*tls.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialer.Timeout)
+	defer cancel()
+	plain, err := names.Dial(ctx, dialer, p.address)
+	if err != nil {
+		return nil, err
+	}
+	config := p.tlsConfig.Clone()
+	if config.ServerName == "" {
+		config.ServerName, _, _ = net.SplitHostPort(p.address)
+	}
+	conn := tls.Client(plain, config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		plain.Close()
+		return nil, err
+	}
 	return conn, nil
 }
 

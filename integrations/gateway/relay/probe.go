@@ -118,7 +118,10 @@ func (r *Relay) Check(ctx context.Context) []NodeState {
 	for round := range 2 {
 		for _, n := range r.nodes() {
 			if round == 0 || n.state.Load().health == unknown {
-				group.Go(func() { r.setState(n, r.probe(ctx, n, r.limits.probeTimeout)) })
+				group.Go(func() {
+					names.Prepare(ctx, n.address)
+					r.setState(n, r.probe(ctx, n, r.limits.probeTimeout))
+				})
 			}
 		}
 		group.Wait()

@@ -23,7 +23,7 @@ export interface ConnectionOptions {
    * time is added to this limit. The client may switch sooner if the node does not respond to a health check.
    */
   readonly attemptTimeoutMs?: number | undefined;
-  /** Time limit for connecting to one node; then the next node is tried. Default 3 seconds. */
+  /** Time limit for connecting to one node, after the DNS lookup; then the next node is tried. Default 3 seconds. */
   readonly connectTimeoutMs?: number | undefined;
   /** Maximum size of a response. Default 64 MiB. */
   readonly maxResponseBytes?: number | undefined;

@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
+import { isIP } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type {
@@ -15,9 +16,12 @@ import type {
   Transport,
   TransportOptions,
 } from './exchange.ts';
+import { lookupOptions } from './name-lookup.ts';
 
 /** Idle connections that are kept for later requests, per node. */
 const MAX_IDLE_CONNECTIONS = 8;
+/** Longer than the 5 s for which the resolver waits for a dead name server. */
+const LOOKUP_TIMEOUT_MS = 6_000;
 const MAX_DOWNLOAD_PAUSE_MS = 60_000;
 /** A pause is counted in this many ticks of a timer, so that a stall of this process is treated as only one of them. */
 const PAUSE_TICKS = 4;
@@ -68,15 +72,22 @@ function exchange(
       () => request.destroy(new ExchangeError(`${reason} within ${Math.round(limitMs)} ms`)),
       limitMs,
     );
-  let timer = giveUpAfter(
-    Math.min(limits.connectTimeoutMs, outgoing.timeLimitMs),
-    'did not accept a connection',
-  );
+  const leftMs = (): number => Math.max(outgoing.timeLimitMs - (performance.now() - startedMs), 1);
+  const limitConnect = (limitMs: number): NodeJS.Timeout =>
+    giveUpAfter(Math.min(limits.connectTimeoutMs, limitMs), 'did not accept a connection');
+  // The lookup of a name has its own time limit, and the limit for the connection begins after it.
+  const hasName = isIP(node.hostname.replace(/^\[|\]$/g, '')) === 0;
+  let timer = hasName
+    ? giveUpAfter(outgoing.timeLimitMs, 'was not found in DNS')
+    : limitConnect(outgoing.timeLimitMs);
+  const resolved = (): void => {
+    clearTimeout(timer);
+    if (!ended.signal.aborted) timer = limitConnect(leftMs());
+  };
   const connected = (): void => {
     isConnected = true;
     clearTimeout(timer);
-    const leftMs = outgoing.timeLimitMs - (performance.now() - startedMs);
-    timer = giveUpAfter(Math.max(leftMs, 1), 'did not send a complete response');
+    timer = giveUpAfter(leftMs(), 'did not send a complete response');
   };
   return new Promise<NodeAnswer | NoAnswer>((resolve, reject) => {
     for (const signal of signals) {
@@ -88,7 +99,10 @@ function exchange(
     }
     request.on('socket', (socket) => {
       if (request.reusedSocket) connected();
-      else socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', connected);
+      else
+        socket
+          .once('lookup', resolved)
+          .once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', connected);
     });
     request.on('error', (cause) =>
       resolve({
@@ -123,7 +137,10 @@ function exchange(
 
 function open(agent: http.Agent, node: URL, { method, target, headers, body }: Outgoing): http.ClientRequest {
   const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
-  const options = { agent, method, path: target, headers: { ...headers, ...length } };
+  const needsFreshAddress =
+    node.protocol !== 'https:' && ('authorization' in headers || 'x-metad-token' in headers);
+  const lookup = lookupOptions({ timeoutMs: LOOKUP_TIMEOUT_MS, needsFreshAddress });
+  const options = { ...lookup, agent, method, path: target, headers: { ...headers, ...length } };
   return node.protocol === 'https:' ? https.request(node, options) : http.request(node, options);
 }
 

@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { lookupOptions } from '@metad/metad-api/internal/name-lookup';
 import { expiredNodeAdvice } from '../certificates/refusal-causes.ts';
 import type { Certificate } from '../config/tls.ts';
 import type { SharedKey } from './shared-key.ts';
@@ -28,6 +29,12 @@ export type ClientTls =
        */
       readonly checkNames?: (alternativeNames: string) => string | null;
     };
+
+/**
+ * How a node resolves the name of another node. A lookup fails before the dial does, so that the log shows the cause. An
+ * old address is safe, because a node never sends the cluster token to a server that has not proved its identity.
+ */
+export const PEER_LOOKUP = lookupOptions({ timeoutMs: 2_500 });
 
 /** Only these cipher suites work with a pre-shared key. */
 const SHARED_KEY_SUITES = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256';
@@ -67,7 +74,8 @@ export function connect(
     isSettled = true;
     settle(outcome);
   };
-  const socket = way === null ? connectTcp({ ...target, noDelay: true }) : connectTls(target, way);
+  const socket =
+    way === null ? connectTcp({ ...target, ...PEER_LOOKUP, noDelay: true }) : connectTls(target, way);
   if (way === null) queueMicrotask(() => finish({ socket, way, binding: '' }));
   else
     socket.once('secureConnect', () => {
@@ -99,6 +107,7 @@ function presentedCertificate(socket: Socket): X509Certificate | undefined {
 function connectTls(target: { readonly host: string; readonly port: number }, way: ClientTls): TLSSocket {
   return process.getBuiltinModule('node:tls').connect({
     ...target,
+    ...PEER_LOOKUP,
     ALPNProtocols: ['http/1.1'],
     ...(way.type === 'sharedKey' ? sharedKeyOptions(way.sharedKey) : certificateOptions(way, target.host)),
   });

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { NodeId } from '@metad/raft-core';
 import { parseDialAddress } from '../../../common/values/address.ts';
-import { sharedKeyOptions } from '../../tls/connect.ts';
+import { PEER_LOOKUP, sharedKeyOptions } from '../../tls/connect.ts';
 import { sharedKeyOf } from '../../tls/shared-key.ts';
 import { answerHead } from '../handshake/handshake.ts';
 import { NODE } from '../handshake/peer-identity.ts';
@@ -51,7 +51,7 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
       [INVITED_HEADER]: '1',
       [NODE]: self,
     };
-    const request = httpRequest({ ...target, headers, agent: false, signal });
+    const request = httpRequest({ ...target, ...PEER_LOOKUP, headers, agent: false, signal });
     request.on('error', reject).end();
     request.on('response', ({ statusCode }) => {
       reject(

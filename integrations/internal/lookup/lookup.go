@@ -1,0 +1,173 @@
+// Package lookup connects to nodes by name, in such a way that slow or dead DNS does not prevent a connection.
+package lookup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+const (
+	// After this time of a lookup, the last known addresses are used. The lookup continues for later connections.
+	patience = 300 * time.Millisecond
+	// The limit of a lookup. The resolver usually waits 5 s for a dead name server, once for each search domain.
+	lookupTimeout = time.Minute
+	// Long enough for one dead name server.
+	prepareTimeout = 6 * time.Second
+	// An address of this age is as good as a new response, which may also come from a cache.
+	freshAge = 10 * time.Second
+	// The next address is tried after this time, while the earlier attempts continue.
+	attemptDelay = 300 * time.Millisecond
+)
+
+// Names remembers the addresses of the configured nodes. The zero value is ready for use, also by several goroutines.
+type Names struct {
+	mutex sync.Mutex
+	names map[string]*name
+	// Tests replace the system's resolver.
+	resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+type name struct {
+	known   []netip.Addr
+	knownAt time.Time
+	pending *query
+}
+
+type query struct {
+	since     time.Time
+	done      chan struct{}
+	addresses []netip.Addr
+	err       error
+}
+
+type freshKey struct{}
+
+// NeedFreshAddress marks a request that sends a credential to a server that has not proved its identity. An old address may
+// have a new owner.
+func NeedFreshAddress(ctx context.Context) context.Context {
+	return context.WithValue(ctx, freshKey{}, true)
+}
+
+// Dial opens a TCP connection to the first address of HOST:PORT that accepts it. The dialer's timeout excludes the lookup.
+func (n *Names) Dial(ctx context.Context, dialer *net.Dialer, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if _, notAnIP := netip.ParseAddr(host); err != nil || notAnIP == nil {
+		return dialer.DialContext(ctx, "tcp", address)
+	}
+	addresses, err := n.resolve(ctx, host)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	return dialAny(ctx, dialer, addresses, port)
+}
+
+// Prepare waits for the addresses of HOST:PORT, so that a single attempt with a short time limit can succeed with slow DNS.
+func (n *Names) Prepare(ctx context.Context, address string) {
+	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+	defer cancel()
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		n.resolve(ctx, host)
+	}
+}
+
+func (n *Names) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	q, fallback := n.join(host, ctx.Value(freshKey{}) != nil)
+	var timeout <-chan time.Time
+	if fallback != nil {
+		timeout = time.After(patience - time.Since(q.since))
+	}
+	select {
+	case <-ctx.Done():
+		return nil, &net.DNSError{UnwrapErr: ctx.Err(), Err: "no response from DNS in time", Name: host, IsTimeout: true}
+	case <-timeout:
+		return fallback, nil
+	case <-q.done:
+		if q.err != nil && fallback != nil && !isUnknownName(q.err) {
+			return fallback, nil
+		}
+		return q.addresses, q.err
+	}
+}
+
+// join returns the running lookup of the host, and starts one if necessary.
+func (n *Names) join(host string, needsFresh bool) (q *query, fallback []netip.Addr) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	if n.names == nil {
+		n.names = map[string]*name{}
+	}
+	entry := cmp.Or(n.names[host], &name{})
+	n.names[host] = entry
+	if entry.pending == nil {
+		entry.pending = &query{since: time.Now(), done: make(chan struct{})}
+		go n.run(entry, entry.pending, host)
+	}
+	if needsFresh && time.Since(entry.knownAt) > freshAge {
+		return entry.pending, nil
+	}
+	return entry.pending, entry.known
+}
+
+func (n *Names) run(entry *name, q *query, host string) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	resolver := n.resolver
+	if resolver == nil {
+		resolver = net.DefaultResolver.LookupNetIP
+	}
+	q.addresses, q.err = resolver(ctx, "ip", host)
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	if q.err == nil || isUnknownName(q.err) {
+		entry.known, entry.knownAt = q.addresses, time.Now()
+	}
+	entry.pending = nil
+	close(q.done)
+}
+
+// isUnknownName tells whether a name server has responded that the name has no address.
+func isUnknownName(err error) bool {
+	dnsError, ok := errors.AsType[*net.DNSError](err)
+	return ok && dnsError.IsNotFound
+}
+
+// dialAny returns the first connection, or else the first error. A net.Dialer would wait at least 2 s for each dead address.
+func dialAny(ctx context.Context, dialer *net.Dialer, addresses []netip.Addr, port string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conns, failures, isOver := make(chan net.Conn), make(chan error, len(addresses)), make(chan struct{})
+	defer close(isOver)
+	attempt := func(address netip.Addr) {
+		conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(address.Unmap().String(), port))
+		if err != nil {
+			failures <- err
+			return
+		}
+		select {
+		case conns <- conn:
+		case <-isOver:
+			conn.Close()
+		}
+	}
+	var firstError error
+	for started, failed := 0, 0; failed < len(addresses); {
+		var next <-chan time.Time
+		if started < len(addresses) {
+			go attempt(addresses[started])
+			started, next = started+1, time.After(attemptDelay)
+		}
+		select {
+		case conn := <-conns:
+			return conn, nil
+		case err := <-failures:
+			firstError, failed = cmp.Or(firstError, err), failed+1
+		case <-next:
+		}
+	}
+	return nil, cmp.Or(firstError, errors.New("the name has no address"))
+}

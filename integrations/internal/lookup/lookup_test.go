@@ -1,0 +1,108 @@
+package lookup
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// fakeDNS responds with its current fields after its delay.
+type fakeDNS struct {
+	address string
+	err     error
+	delay   time.Duration
+	queries int
+}
+
+func (f *fakeDNS) names() *Names {
+	return &Names{resolver: func(context.Context, string, string) ([]netip.Addr, error) {
+		f.queries++
+		address, err := f.address, f.err
+		time.Sleep(f.delay)
+		if err != nil {
+			return nil, err
+		}
+		return []netip.Addr{netip.MustParseAddr(address)}, nil
+	}}
+}
+
+// expect resolves the name within 3 s. An empty `want` stands for an error.
+func expect(ctx context.Context, t *testing.T, names *Names, want string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	got := ""
+	if addresses, err := names.resolve(ctx, "node"); err == nil {
+		got = addresses[0].String()
+	}
+	if got != want {
+		t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+func TestALateResponseServesLaterConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dns := &fakeDNS{address: "127.0.0.1", delay: 5 * time.Second}
+		names := dns.names()
+		expect(t.Context(), t, names, "")
+		expect(t.Context(), t, names, "127.0.0.1")
+		dns.address = "127.0.0.2"
+		for range 10 {
+			expect(t.Context(), t, names, "127.0.0.1")
+		}
+		time.Sleep(dns.delay)
+		if dns.queries != 2 {
+			t.Fatalf("%d queries", dns.queries)
+		}
+		expect(t.Context(), t, names, "127.0.0.2")
+		time.Sleep(dns.delay)
+	})
+}
+
+func TestTheLastAddressOutlivesAnOutageButNotADeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dns := &fakeDNS{address: "127.0.0.1"}
+		names := dns.names()
+		expect(t.Context(), t, names, "127.0.0.1")
+		time.Sleep(time.Hour)
+		dns.err = &net.DNSError{IsTemporary: true}
+		expect(t.Context(), t, names, "127.0.0.1")
+		expect(NeedFreshAddress(t.Context()), t, names, "")
+		dns.err = &net.DNSError{IsNotFound: true}
+		expect(t.Context(), t, names, "")
+		dns.err = &net.DNSError{IsTemporary: true}
+		expect(t.Context(), t, names, "")
+	})
+}
+
+func TestAllAddressesAreTried(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	_, port, _ := net.SplitHostPort(listener.Addr().String())
+	names := &Names{resolver: func(context.Context, string, string) ([]netip.Addr, error) {
+		return []netip.Addr{netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("127.0.0.3"), netip.MustParseAddr("127.0.0.1")}, nil
+	}}
+	// The first address hangs, and the second refuses the connection.
+	dialer := &net.Dialer{ControlContext: func(ctx context.Context, _, address string, _ syscall.RawConn) error {
+		switch address {
+		case "127.0.0.2:" + port:
+			<-ctx.Done()
+			return ctx.Err()
+		case "127.0.0.3:" + port:
+			return syscall.ECONNREFUSED
+		}
+		return nil
+	}}
+	conn, err := names.Dial(t.Context(), dialer, "node:"+port)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
+}

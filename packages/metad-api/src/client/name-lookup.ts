@@ -1,0 +1,87 @@
+import dns, { type LookupAddress } from 'node:dns';
+import type { LookupFunction } from 'node:net';
+import { LRUCache } from 'lru-cache';
+
+// Resolves the names of nodes in such a way that slow or dead DNS does not prevent a connection.
+//
+// A lookup runs in the thread pool that also runs each fsync, and cannot be canceled. libuv gives lookups at most half of
+// the threads. Only one lookup of a name runs at a time, so that retries do not build a queue for those threads.
+
+/** After this time of a lookup, the last known addresses are used. The lookup continues for later connections. */
+const PATIENCE_MS = 300;
+/** An address of this age is as good as a new response, which may also come from a cache. */
+const FRESH_MS = 10_000;
+/** Each address but the last gets this much time to connect. The default of Node.js is too short for distant sites. */
+const ATTEMPT_MS = 500;
+const MAX_NAMES = 1024;
+
+interface Name {
+  known: { readonly addresses: LookupAddress[]; readonly at: number; readonly wasSlow: boolean } | null;
+  pending: { readonly result: Promise<LookupAddress[]>; readonly since: number } | null;
+}
+
+const names = new LRUCache<string, Name>({ max: MAX_NAMES });
+
+export interface LookupOptions {
+  /** How long to wait for a name without usable addresses. */
+  readonly timeoutMs: number;
+  /** Whether a credential goes to a server that has not proved its identity. An old address may have a new owner. */
+  readonly needsFreshAddress?: boolean;
+}
+
+/** Returns the options with which `net.connect` or `http.request` resolves a name, and tries all of its addresses. */
+export function lookupOptions(options: LookupOptions) {
+  const lookup: LookupFunction = (host, { hints = 0 }, callback) =>
+    void resolve(host, hints, options).then(
+      (addresses) => process.nextTick(callback, null, addresses),
+      (error) => process.nextTick(callback, error, []),
+    );
+  return { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
+}
+
+async function resolve(host: string, hints: number, options: LookupOptions): Promise<LookupAddress[]> {
+  const name = names.get(host) ?? { known: null, pending: null };
+  names.set(host, name);
+  const { known } = name;
+  const now = performance.now();
+  const isFresh = known !== null && now - known.at <= FRESH_MS;
+  // Another slow lookup would only occupy a thread, and delay the exit of a short-lived program.
+  if (isFresh && known.wasSlow) return known.addresses;
+  name.pending ??= { result: query(name, host, hints), since: now };
+  const { pending } = name;
+  const fallback = known && (isFresh || !options.needsFreshAddress) ? known.addresses : null;
+  const waitMs = fallback ? Math.max(0, pending.since + PATIENCE_MS - now) : options.timeoutMs;
+  const timeout = Promise.withResolvers<never>();
+  const timer = setTimeout(() => {
+    const message = `the DNS lookup of ${host} took longer than ${options.timeoutMs} ms`;
+    timeout.reject(Object.assign(new Error(message), { code: 'EAI_AGAIN' }));
+  }, waitMs).unref();
+  try {
+    return await Promise.race([pending.result, timeout.promise]);
+  } catch (error) {
+    if (fallback === null || isUnknownName(error)) throw error;
+    return fallback;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function query(name: Name, host: string, hints: number): Promise<LookupAddress[]> {
+  const since = performance.now();
+  try {
+    const addresses = await dns.promises.lookup(host, { all: true, hints });
+    const at = performance.now();
+    name.known = { addresses, at, wasSlow: at - since > PATIENCE_MS };
+    return addresses;
+  } catch (error) {
+    if (isUnknownName(error)) name.known = null;
+    throw error;
+  } finally {
+    name.pending = null;
+  }
+}
+
+/** Whether a name server has responded that the name has no address. */
+function isUnknownName(error: unknown): boolean {
+  return Object(error).code === 'ENOTFOUND';
+}
