@@ -304,6 +304,25 @@ components:
             type: integer
             minimum: 0
           description: "On the leader: the members that are waiting for a snapshot"
+        write_obstacles:
+          type: object
+          additionalProperties:
+            type: string
+            enum:
+              - unreachable
+              - brokenDisk
+              - fullDisk
+              - snapshot
+              - behind
+          description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
+        passed_over:
+          type: object
+          additionalProperties:
+            type: string
+            enum:
+              - cutsOff
+              - unstable
+          description: "On the leader: the voters that do not get the leadership despite a higher priority, because they would cut off a member, or have repeatedly failed as the leader"
         leader_priority:
           type: integer
           minimum: 0
@@ -793,6 +812,8 @@ components:
         - round_trips_ms
         - timeouts_ms
         - snapshots_to
+        - write_obstacles
+        - passed_over
         - leader_priority
         - clock_skew_ms
         - stuck_threads

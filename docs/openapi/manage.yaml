@@ -3044,6 +3044,25 @@ components:
             type: integer
             minimum: 0
           description: "On the leader: the members that are waiting for a snapshot"
+        write_obstacles:
+          type: object
+          additionalProperties:
+            type: string
+            enum:
+              - unreachable
+              - brokenDisk
+              - fullDisk
+              - snapshot
+              - behind
+          description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
+        passed_over:
+          type: object
+          additionalProperties:
+            type: string
+            enum:
+              - cutsOff
+              - unstable
+          description: "On the leader: the voters that do not get the leadership despite a higher priority, because they would cut off a member, or have repeatedly failed as the leader"
         leader_priority:
           type: integer
           minimum: 0
@@ -3533,6 +3552,8 @@ components:
         - round_trips_ms
         - timeouts_ms
         - snapshots_to
+        - write_obstacles
+        - passed_over
         - leader_priority
         - clock_skew_ms
         - stuck_threads
@@ -3883,6 +3904,29 @@ components:
             type: integer
             minimum: 0
           description: "On the leader: the members that are waiting for a snapshot"
+        write_obstacles:
+          type:
+            - object
+            - "null"
+          additionalProperties:
+            type: string
+            enum:
+              - unreachable
+              - brokenDisk
+              - fullDisk
+              - snapshot
+              - behind
+          description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
+        passed_over:
+          type:
+            - object
+            - "null"
+          additionalProperties:
+            type: string
+            enum:
+              - cutsOff
+              - unstable
+          description: "On the leader: the voters that do not get the leadership despite a higher priority, because they would cut off a member, or have repeatedly failed as the leader"
         leader_priority:
           type:
             - integer
@@ -4399,6 +4443,11 @@ components:
                   - repairing
                   - quarantined
                 description: Present if the member reported that its data is damaged
+              responds:
+                type: boolean
+                enum:
+                  - true
+                description: Present if the member still responds on its existing peer connection
             required:
               - cause
           description: The members that did not return a status, each with the cause. Only the first status in the list has this field

@@ -85,6 +85,7 @@ describe('nodes with disks filled by data', skipFor(missing), () => {
     expect(text).toMatch(/^metad_disk_short 1$/m);
     const { code, output } = await metadctl('status', ...cluster.endpoints(1));
     expect([code, output]).toEqual([0, expect.stringMatching(/ MiB +(\d+ ms|-) +disk nearly full$/m)]);
+    expect(output).not.toContain('can lose');
   });
 
   test('restart after a stop or a kill', async () => {
@@ -118,6 +119,23 @@ describe('nodes with disks filled by another program', skipFor(missing), () => {
     expect((await write(2, 'DELETE', '/v1/data/bulk/3')).status).toBe(200);
     for (const disk of disks.values()) disk.clear();
     await waitUntil(async () => (await put(3, '/more')) === 200, 'a write');
+  });
+
+  test('do not count toward the quorum', async () => {
+    const status = async () => (await metadctl('status', ...cluster.endpoints(1))).output;
+    await waitUntil(async () => (await status()).includes('can lose 1 more voter'), 'a spare voter');
+    disks.get(3)?.fill();
+    await waitUntil(async () => (await status()).includes('stops if another voter fails'), 'no spare voter');
+    await waitUntil(
+      async () => /^metad_fault_tolerance 0$/m.test((await cluster.manage(2, 'GET', '/metrics')).text),
+      'the metric',
+    );
+    expect(await metadctl('member', 'remove', '2', ...cluster.endpoints(1))).toEqual({
+      code: 1,
+      output: expect.stringMatching(/this would stop the cluster, because .*node 3 /),
+    });
+    disks.get(3)?.clear();
+    await waitUntil(async () => (await status()).includes('can lose 1 more voter'), 'a spare voter');
   });
 
   test('do not affect the cluster if only one disk is full, and catch up later', LONG_ONLY, async () => {

@@ -106,7 +106,7 @@ test('a paused node does not start the change of a client that has left', async 
 test('a transfer to a paused voter does not take effect when the voter resumes', async () => {
   const { current_term } = (await cluster.metrics(1)).Ok;
   cluster.pause(3);
-  expect(await cluster.post(1, '/transfer-leader', 3)).toMatchObject({ status: 504 });
+  expect(await cluster.post(1, '/transfer-leader', 3)).toMatchObject({ status: 409 });
   expect(await cluster.post(1, '/transfer-leader', 1)).toMatchObject({ status: 200 });
   cluster.resume(3);
   await settle();

@@ -69,8 +69,8 @@ test('a guest without a session token is told the whole request for one', async 
 test('a failed transfer of the leadership identifies the node', async () => {
   await ok('transfer-leader', '1');
   cluster.pause(3);
-  const transfer = await hurried('transfer-leader', '3', ...cluster.endpoints(1));
-  expect(transfer).toEqual(ended(5, /confirm that node 3 became the leader.*Run metadctl status/));
+  const transfer = await run('transfer-leader', '3', ...cluster.endpoints(1));
+  expect(transfer).toEqual(ended(1, /node 3 can't become leader, because node 3 can't be reached/));
   expect(transfer.output).not.toContain('the write');
   expect((await run('status')).output).toMatch(/^3 .* voter +- /m);
 });

@@ -5,11 +5,12 @@ import { FeatureLevels } from '../../../packages/cluster-api/src/server/node/cal
 import { LeaderCalls } from '../../../packages/cluster-api/src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../packages/cluster-api/src/server/node/calls/state-quota.ts';
 import { DataChecks } from '../../../packages/cluster-api/src/server/node/comparisons/data-checks.ts';
-import { followsLog } from '../../../packages/cluster-api/src/server/node/consensus/members.ts';
 import { Node } from '../../../packages/cluster-api/src/server/node/consensus/node.ts';
 import type { NodeOptions } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
 import type { DiskSpace } from '../../../packages/cluster-api/src/server/node/disk/disk-reserve.ts';
 import { DiskWatch, MemberDisks } from '../../../packages/cluster-api/src/server/node/disk/disk-watch.ts';
+import { TransferPolicy } from '../../../packages/cluster-api/src/server/node/leadership/transfer-policy.ts';
+import { VoterConditions } from '../../../packages/cluster-api/src/server/node/leadership/voter-conditions.ts';
 import { Admissions } from '../../../packages/cluster-api/src/server/node/learners/admissions.ts';
 import { admitPeer } from '../../../packages/cluster-api/src/server/node/membership/admit-peer.ts';
 import type { ConsensusMetrics } from '../../../packages/cluster-api/src/server/node/metrics/consensus-metrics.ts';
@@ -67,6 +68,8 @@ export interface PartsOptions {
 export class Parts {
   readonly transport: VirtualTransport;
   readonly node: Node;
+  readonly conditions: VoterConditions;
+  readonly transferPolicy: TransferPolicy;
   readonly slowness: SlownessWatch;
   readonly router: CallRouter;
   readonly dataChecks: DataChecks;
@@ -100,6 +103,14 @@ export class Parts {
       },
     });
     this.node = node;
+    const conditions = new VoterConditions({
+      node,
+      transport: this.transport,
+      writableBytes: this.#diskWatch.disks.writableBytes,
+      ownDisk: () => ({ hasFullDisk: this.#space.isShort, hasBrokenDisk: false }),
+    });
+    this.conditions = conditions;
+    this.transferPolicy = new TransferPolicy({ ...options, node, conditions });
     this.slowness = this.#createSlownessWatch(meter);
     this.dataChecks = this.#createDataChecks();
     const shared = {
@@ -232,6 +243,8 @@ export class Parts {
     return new SlownessWatch({
       ...this.#options,
       node: this.node,
+      conditions: this.conditions,
+      transferPolicy: this.transferPolicy,
       meter,
       ping: (voter) =>
         this.transport.snapshotChannel(voter)?.write({ type: 'ping', sentAt: Math.floor(runtime.now()) }),
@@ -278,8 +291,8 @@ export class Parts {
         isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
       }),
       send: (writableBytes) => this.transport.sendWritableBytes(writableBytes),
-      followsLog: (peer) => followsLog(this.node.status(), peer),
-      handOver: (to) => this.node.transferLeadership(to),
+      mayTakeOver: (to) => this.node.state.leader === self && this.transferPolicy.accepts(to, 'fullDisk'),
+      handOver: (to) => this.transferPolicy.transfer(to),
     });
   }
 
@@ -317,6 +330,7 @@ export class Parts {
       currentLevel,
       requiredLevel,
       admissions,
+      transferPolicy: this.transferPolicy,
       voterListKeeper: { announcing: (_added, change) => change() },
       clusterId: () => identity.cluster,
       quota: new StateQuota({ runtime, maxBytes: PLENTY_BYTES, usedBytes: () => store.state.bytes }),

@@ -175,7 +175,7 @@ function needsSnapshot(follower: Machine, leader: Machine): boolean {
 }
 
 /** The steps that scenarios share. Each step throws a Violation if it does not succeed. */
-class Script {
+export class Script {
   readonly world: World;
   readonly cluster: Cluster;
   readonly clients: Clients;

@@ -76,6 +76,12 @@ export interface ClusterStatus {
   readonly timeouts_ms?: { readonly election_timeout: number; readonly propose_timeout: number } | null;
   /** On the leader: the members that are waiting for a snapshot. */
   readonly snapshots_to?: readonly number[] | null;
+  /** On the leader: the voters that do not count toward a quorum for writes, each with the reason. */
+  readonly write_obstacles?: Readonly<
+    Record<string, 'unreachable' | 'brokenDisk' | 'fullDisk' | 'snapshot' | 'behind'>
+  > | null;
+  /** On the leader: the voters that do not get the leadership despite a higher priority, each with the reason. */
+  readonly passed_over?: Readonly<Record<string, 'cutsOff' | 'unstable'>> | null;
   /** The preference for this node as the leader. */
   readonly leader_priority?: number | null;
   /** If the node is slow: its main delay, and the same delay on the fastest other voter. */
@@ -173,6 +179,8 @@ export interface Silence {
   readonly detail?: string;
   /** With `failed`: the member has said that its state is damaged, so it can't tell who may read its status. */
   readonly damage?: 'repairing' | 'quarantined';
+  /** With `down` or `timeout`: the member still responds on its existing peer connection. */
+  readonly responds?: true;
 }
 
 type ById<T> = Readonly<Record<string, T>>;

@@ -129,8 +129,8 @@ export class ManagedCluster extends ManagedBackups {
   }
 
   /**
-   * Transfers leadership to the voter whose id is `to`. If `to` is null, the voter with the most complete log is
-   * chosen. In that case, the client does not retry after a lost response, because a retry could transfer leadership a
+   * Transfers leadership to the voter whose id is `to`. If `to` is null, the leader chooses the
+   * best voter. In that case, the client does not retry after a lost response, because a retry could transfer leadership a
    * second time.
    */
   transferLeader(to: number | null, options: MembershipOptions = {}): Promise<void> {

@@ -162,7 +162,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
     story:
       'A leader with a full disk keeps choosing a successor that needs a snapshot, which it cannot build.',
     file: 'disk/disk-watch.ts',
-    edits: [{ from: '(leastBytes, followsLog)', to: '(leastBytes)' }],
+    edits: [{ from: '(leastBytes, mayTakeOver)', to: '(leastBytes)' }],
     scenario: 'the emptiest voter needs a snapshot from a full leader',
   },
   {

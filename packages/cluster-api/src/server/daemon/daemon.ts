@@ -185,7 +185,14 @@ export class Daemon {
       now: () => clocks.now(),
       trace: metrics.writeTrace,
       metrics: async () => {
-        const sample = takeSample({ node, store, transport, config, disk: reserve.space });
+        const sample = takeSample({
+          node,
+          store,
+          transport,
+          conditions: this.#parts.conditions,
+          config,
+          disk: reserve.space,
+        });
         dataChecks.sample(sample);
         clusterApi.sampleBudgets(sample, this.#ports.connections);
         sampleExpiries(sample, this.#credentials.tls);
@@ -239,7 +246,7 @@ export class Daemon {
     parts.slownessWatch.stop();
     parts.deletedFiles.stop();
     this.#ports.drain();
-    if (node.state.leader === node.id) await node.transferLeadership(null);
+    await parts.transferPolicy.leave();
     // Clients of a single node have no other node to go to.
     const { nodes } = node.status().membership.membership;
     if (nodes.size > 1) await setTimeout(this.#config.limits.drainMs);

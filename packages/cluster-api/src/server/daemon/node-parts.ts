@@ -18,11 +18,12 @@ import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
 import { RememberedDisks } from '../node/checks/remembered-disks.ts';
 import { DataChecks } from '../node/comparisons/data-checks.ts';
-import { followsLog } from '../node/consensus/members.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskWatch, MemberDisks } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
+import type { TransferPolicy } from '../node/leadership/transfer-policy.ts';
+import type { VoterConditions } from '../node/leadership/voter-conditions.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
 import type { ReplicatedState } from '../node/learners/replicated-state.ts';
 import { VoterLists } from '../node/learners/voter-lists.ts';
@@ -32,7 +33,7 @@ import { OwnIdentity } from '../node/membership/identity.ts';
 import { LearnerMembership } from '../node/membership/learner-membership.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import { DelayMeter } from '../node/slowness/delay-meter.ts';
-import { SlownessWatch } from '../node/slowness/slowness-watch.ts';
+import type { SlownessWatch } from '../node/slowness/slowness-watch.ts';
 import { DeletedFiles } from '../node/snapshots/deleted-files.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
 import { PeerEventLog } from '../peers/events.ts';
@@ -41,6 +42,7 @@ import { type SupportedLevels, supportedLevels } from '../peers/handshake/peer-i
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
 import type { PeerHandlers } from '../peers/transport.ts';
 import { SYSTEM_RUNTIME } from '../process/runtime.ts';
+import { createLeadershipParts } from './leadership-parts.ts';
 import { LearnerTicker } from './learner-ticker.ts';
 import { PeerGate } from './peer-gate.ts';
 import { Quarantine } from './quarantine.ts';
@@ -79,6 +81,8 @@ export class NodeParts {
   readonly transport: TcpTransport;
   readonly diskWatch: DiskWatch;
   readonly syncProbe: SyncProbe;
+  readonly conditions: VoterConditions;
+  readonly transferPolicy: TransferPolicy;
   readonly slownessWatch: SlownessWatch;
   readonly peerDisks: RememberedDisks;
   readonly node: Node;
@@ -167,7 +171,10 @@ export class NodeParts {
       onFault: (error) => this.node.fail(error),
     });
     this.node = this.#createNode();
-    this.slownessWatch = this.#createSlownessWatch();
+    const leadership = createLeadershipParts(this, this.#delayMeter, options);
+    this.conditions = leadership.conditions;
+    this.transferPolicy = leadership.transferPolicy;
+    this.slownessWatch = leadership.slownessWatch;
     this.learners = this.#createLearners();
     const ownMembership = this.#createOwnMembership();
     this.transport = ownMembership?.transport ?? this.#createTransport();
@@ -254,10 +261,9 @@ export class NodeParts {
         isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
       }),
       send: (writableBytes) => this.transport.sendWritableBytes(writableBytes),
-      followsLog: (peer) => followsLog(this.node.status(), peer),
-      handOver: async (to) => {
-        if (this.node.state.leader === config.id) await this.node.transferLeadership(to);
-      },
+      mayTakeOver: (to) =>
+        this.node.state.leader === config.id && this.transferPolicy.accepts(to, 'fullDisk'),
+      handOver: (to) => this.transferPolicy.transfer(to),
       onFault: (error) => this.node.fail(error),
       logger,
     });
@@ -296,21 +302,6 @@ export class NodeParts {
       if (stateFile !== undefined) this.#reopenState();
     });
     return node;
-  }
-
-  #createSlownessWatch(): SlownessWatch {
-    const { config, logger } = this.#options;
-    return new SlownessWatch({
-      runtime: SYSTEM_RUNTIME,
-      node: this.node,
-      meter: this.#delayMeter,
-      ping: (voter) => this.transport.ping(voter),
-      isDiskShort: () => this.reserve.space.isShort,
-      avoidsSlowLeader: config.avoidSlowLeader !== false,
-      priority: config.leaderPriority ?? 0,
-      metrics: this.metrics,
-      logger,
-    });
   }
 
   #reopenState(): void {
@@ -416,6 +407,7 @@ export class NodeParts {
       requiredLevel: () => this.#featureLevels.required,
       admissions: this.learners.admissions,
       voterListKeeper: this.learners.keeper,
+      transferPolicy: this.transferPolicy,
       node: this.node,
       transport: this.transport,
       clusterId: () => this.self.current.cluster,
@@ -473,6 +465,9 @@ export class NodeParts {
       syncProbe: this.syncProbe,
       delayMeter: this.#delayMeter,
       slownessWatch: this.slownessWatch,
+      pings: this.slownessWatch,
+      conditions: this.conditions,
+      transferPolicy: this.transferPolicy,
       strays: this.#gate.otherClusterNodes,
       learners: this.learners,
       replicated: this.#replicatedState,

@@ -1,4 +1,11 @@
 import type { ClusterStatus, InvitedLearner, Silence } from '@metad/metad-api/client';
+import {
+  describeObstacle,
+  faultToleranceOf,
+  findWriteObstacle,
+  spareAmong,
+  type WriteObstacle,
+} from '../../common/quorum/write-quorum.ts';
 
 // Joins the statuses that the members report into one view of the cluster. Nodes report only facts: whether a read
 // barrier has passed lately, whether an fsync returns, and why a member gave no status. member-checks.ts and health.ts
@@ -23,8 +30,10 @@ export interface Member {
   readonly isStale: boolean;
   /** Why the member has set its state aside. It then serves nothing until its repair, but still votes. */
   readonly damage: string | null;
-  /** Whether the member can take part in a commit, as far as the responses show. */
+  /** Whether the member runs and can sync its disk, as far as the responses show. The queried node may not reach it. */
   readonly isWorking: boolean;
+  /** Why the member does not count toward a quorum for writes, or would not as a voter. Null: it counts. */
+  readonly obstacle: WriteObstacle | null;
 }
 
 /**
@@ -84,7 +93,13 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     else invited.push(invitedOf(member, record, { voter, leader }));
   }
   const spare = spareVoters({ asked, members }, ({ isWorking }) => isWorking);
-  const withState = members.filter(({ isVoter, damage }) => isVoter && damage === null).length;
+  const memberWith = (id: number) => members.find((member) => member.id === id);
+  const tolerance = faultToleranceOf({
+    configs,
+    obstacleOf: (id) => memberWith(id)?.obstacle ?? null,
+    isDamaged: (id) => memberWith(id)?.damage !== null,
+    misses: (from, to) => statusOf(from)?.links[to] === false,
+  });
   const reported = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;
   return {
     asked,
@@ -94,7 +109,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     voters: configs.at(-1) ?? [],
     isChanging: configs.length > 1,
     hasQuorum: spare >= 0,
-    faultTolerance: Math.max(0, Math.min(reported, spare, withState - 1)),
+    faultTolerance: Math.min(reported, tolerance),
   };
 }
 
@@ -107,9 +122,7 @@ export function spareVoters(
   counts: (member: Member) => boolean,
 ): number {
   const counted = new Set(members.filter(counts).map(({ id }) => id));
-  const spareIn = (voters: readonly number[]) =>
-    voters.filter((id) => counted.has(id)).length - Math.floor(voters.length / 2) - 1;
-  return Math.min(...asked.membership_config.membership.configs.map(spareIn));
+  return spareAmong(asked.membership_config.membership.configs, (id) => counted.has(id));
 }
 
 type StatusSources = Pick<ClusterView, 'asked' | 'leader'>;
@@ -127,8 +140,19 @@ function memberOf(
   const role = roleOf({ status, noAnswer, isVoter, isReportedLeader });
   const hasHiddenStatus = isStatusHidden({ noAnswer, isConnected });
   // If the leader has a link with the member, it runs, and only the queried node is cut off from it.
-  const runsElsewhere = !isConnected && noAnswer?.cause !== 'down' && leader?.links[id] === true;
+  const runsElsewhere = !isConnected && leader?.links[id] === true && !isUnheard(id, leader);
   const votesUnseen = hasHiddenStatus || (isConnected && damage !== null);
+  const runs =
+    role !== 'quarantined' &&
+    (status !== null || votesUnseen || runsElsewhere || noAnswer?.responds === true);
+  // The statuses are newer than the leader's list of obstacles, and a leader up to release 0.9.0 has no such list.
+  const facts = {
+    unreachable: !runs || leader?.links[id] === false,
+    brokenDisk: Boolean(status?.sync_fault),
+    fullDisk: status?.disk_short === true,
+    snapshot: leader?.snapshots_to?.includes(id) === true,
+    behind: false,
+  };
   return {
     id,
     address: nodes[id]?.addr ?? '',
@@ -140,8 +164,8 @@ function memberOf(
     lag: hasHiddenStatus ? countUnreplicated(id, leader) : lagOf(status, leader),
     isStale: status === null ? hasHiddenStatus && isUnheard(id, leader) : isStaleBy(status, leader),
     damage,
-    isWorking:
-      role !== 'quarantined' && (status === null ? votesUnseen || runsElsewhere : !status.sync_fault),
+    isWorking: runs && !facts.brokenDisk,
+    obstacle: findWriteObstacle((one) => facts[one] || leader?.write_obstacles?.[id] === one),
   };
 }
 
@@ -275,13 +299,27 @@ export function hasCaughtUp({ lag, status, isStale, isConnected, damage }: Membe
   return isConnected && !isStale && damage === null && (lag === null ? isInferred(status) : lag <= SMALL_LAG);
 }
 
-/** Says how many more voters may fail, or that there is no quorum. */
-export function describeTolerance({ faultTolerance, hasQuorum, members }: ClusterView): string {
+export function countsForWrites({ obstacle }: Member): boolean {
+  return obstacle === null;
+}
+
+/** Says why each of these members does not count toward a quorum for writes. */
+export function describeObstacles(members: readonly Member[]): string {
+  return members
+    .flatMap(({ id, obstacle }) => (obstacle ? describeObstacle(id, obstacle) : []))
+    .join(', and ');
+}
+
+/** Says how many more voters may fail, or why the cluster cannot accept writes. */
+export function describeTolerance(view: ClusterView): string {
+  const { faultTolerance, hasQuorum, members } = view;
+  const voters = members.filter(({ isVoter }) => isVoter);
   if (!hasQuorum) {
-    const voters = members.filter(({ isVoter }) => isVoter);
     const working = voters.filter(({ isWorking }) => isWorking).length;
     return `there is no quorum, with only ${working} of ${voters.length} voters working`;
   }
+  if (spareVoters(view, countsForWrites) < 0)
+    return `too few voters can store writes, because ${describeObstacles(voters)}`;
   if (faultTolerance === 0) return 'the cluster stops if another voter fails';
   return `the cluster can lose ${faultTolerance} more ${faultTolerance === 1 ? 'voter' : 'voters'}`;
 }

@@ -1,7 +1,8 @@
 import {
   type ClusterView,
+  countsForWrites,
+  describeObstacles,
   describeTolerance,
-  isStatusHidden,
   isStuck,
   listNodes,
   type Member,
@@ -122,10 +123,10 @@ function findWriteFault(view: ClusterView): Fault | null {
   const { asked, leader, members, hasQuorum } = view;
   if (!hasQuorum) return { fault: describeTolerance(view), remedy: quorumRemedy(view) };
   if (leader === null) {
-    // A node that is current has passed a read barrier. That proves a working leader, even if the node may not read the
+    // A node that is current has passed a read barrier. That proves a working leader, even if the node cannot read the
     // leader's status.
     const hasWorkingLeader =
-      !asked.stale && members.some((member) => member.role === 'leader' && isStatusHidden(member));
+      !asked.stale && members.some((member) => member.role === 'leader' && member.isWorking);
     return hasWorkingLeader ? null : findLeaderFault(view);
   }
   if (leader.stale && !isStuck({ status: leader }))
@@ -139,9 +140,11 @@ function findWriteFault(view: ClusterView): Fault | null {
       fault: `the cluster's replicated state is full: the leader, node ${leader.id}, allows ${formatBytes(limit)}`,
       remedy: 'delete data, or raise max_state_size on all voters',
     };
-  if (spareVoters(view, ({ isWorking, status }) => isWorking && !status?.disk_short) >= 0) return null;
+  if (spareVoters(view, countsForWrites) >= 0) return null;
   const full = checkMembers([FULL_DISK], view, members.filter(isVoter));
-  return full && { ...full, fault: `too few voters have enough free space to accept writes: ${full.fault}` };
+  return full
+    ? { ...full, fault: `too few voters have enough free space to accept writes: ${full.fault}` }
+    : { fault: describeTolerance(view), remedy: obstacleRemedy(view) };
 }
 
 /** Returns a fault if the cluster could not survive the failure of another voter. */
@@ -152,12 +155,14 @@ function findToleranceFault(view: ClusterView): Fault | null {
   const fault = describeTolerance(view);
   if (!hasQuorum) return { fault, remedy: quorumRemedy(view) };
   if (view.leader === null && view.asked.current_leader === null) return findLeaderFault(view);
-  const notWorking = members.filter((member) => member.isVoter && !member.isWorking);
-  const missing =
-    notWorking.length > 0
-      ? notWorking
-      : members.filter((member) => member.isVoter && (member.isStale || member.damage !== null));
+  if (members.some((member) => member.isVoter && !countsForWrites(member)))
+    return { fault, remedy: obstacleRemedy(view) };
+  const missing = members.filter((member) => member.isVoter && (member.isStale || member.damage !== null));
   if (missing.length > 0) return { fault, remedy: bringBackRemedy(missing) };
+  const cutOff = members.filter(
+    ({ isVoter, status }) => isVoter && voters.some((id) => status?.links[id] === false),
+  );
+  if (cutOff.length > 1) return { fault, remedy: `fix the network between ${listNodes(cutOff)}` };
   if (voters.length === 2)
     return { fault, remedy: 'add nodes with metadctl member add until the cluster has three voters' };
   return { fault, remedy: 'check again in a few seconds: a voter has just stopped responding to the leader' };
@@ -176,7 +181,7 @@ function isVoter(member: Member): boolean {
 }
 
 function bringBackRemedy(voters: readonly Member[]): string {
-  const down = voters.filter(({ noAnswer }) => noAnswer?.cause === 'down');
+  const down = voters.filter(({ noAnswer, isWorking }) => noAnswer?.cause === 'down' && !isWorking);
   const others = voters.filter((voter) => !down.includes(voter));
   return [
     ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),
@@ -186,9 +191,22 @@ function bringBackRemedy(voters: readonly Member[]): string {
   ].join(', and ');
 }
 
+function obstacleRemedy({ members }: ClusterView): string {
+  const missing = members.filter((member) => member.isVoter && !countsForWrites(member));
+  const late = missing.filter(({ obstacle }) => obstacle === 'snapshot' || obstacle === 'behind');
+  const wait = `wait for ${listNodes(late)} to catch up, and stop no voter meanwhile: ${describeObstacles(late)}`;
+  return [bringBackRemedy(missing.filter((voter) => !late.includes(voter))), late.length > 0 ? wait : '']
+    .filter(Boolean)
+    .join(', and ');
+}
+
 function quorumRemedy({ asked, members }: ClusterView): string {
   const missing = members.filter((member) => member.isVoter && !member.isWorking);
   if (missing.every(({ status }) => status !== null)) return bringBackRemedy(missing);
+  // A member is current only if a quorum has recently confirmed that.
+  const current = members.filter(({ status }) => status?.stale === false && status.current_leader !== null);
+  if (current.length > 0)
+    return `${bringBackRemedy(missing)}. However, ${listNodes(current)} reached a quorum within the last seconds, so first check again, and check the network of node ${asked.id}`;
   return (
     `${bringBackRemedy(missing)}. If those nodes are running, node ${asked.id} is cut off: repair its network. If their addresses have ` +
     'changed, run metadctl member move. If a majority is lost for good, first back up a surviving node with metadctl backup FILE --local, ' +
@@ -237,6 +255,7 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
     ...view.members
       .flatMap((member) => findSlowFault(member, view) ?? [])
       .map((fault) => warningOf('slow', fault)),
+    ...findPassedOver(view).map((fault) => warningOf('leader', fault)),
     ...findShortTimeouts(view).map((fault) => warningOf('timeouts', fault)),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
@@ -247,6 +266,22 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
     ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
     ...findBackupFaults(view).map((fault) => warningOf('backups', fault)),
   ];
+}
+
+/** Returns a fault for each voter that does not lead despite a higher priority, for a lasting reason. */
+export function findPassedOver({ leader }: ClusterView): Fault[] {
+  return Object.entries(leader?.passed_over ?? {}).map(([id, cause]) => {
+    const situation = `node ${id} has a higher leader_priority than the leader, but`;
+    return cause === 'cutsOff'
+      ? {
+          fault: `${situation} has no contact with a member that the leader serves`,
+          remedy: `fix the network of node ${id}. The log of node ${leader?.id} says which member would be cut off`,
+        }
+      : {
+          fault: `${situation} has repeatedly lost the leadership or failed to take it over`,
+          remedy: `check the disk and the network of node ${id} for stalls. It gets the leadership again within 8 minutes`,
+        };
+  });
 }
 
 export function warningOf(test: string, { fault, remedy }: Fault): Finding {

@@ -164,6 +164,14 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     }),
   },
   {
+    has: ({ noAnswer, isWorking }) =>
+      isWorking && (noAnswer?.cause === 'timeout' || noAnswer?.cause === 'down'),
+    describe: ({ nodes }, { asked }) => ({
+      fault: `node ${asked.id} can't open a connection to ${nodes}, although the cluster has contact with ${nodes}`,
+      remedy: `check DNS on node ${asked.id}, and the network and the firewalls between node ${asked.id} and ${nodes}`,
+    }),
+  },
+  {
     has: hasNoAnswerCause('timeout'),
     describe: (affected, { asked }) => ({
       fault: `node ${asked.id} gets no response from ${affected.nodes}`,

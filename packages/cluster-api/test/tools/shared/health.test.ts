@@ -246,7 +246,7 @@ const MEMBER_CASES: readonly [
     'has a full disk',
     (id) => reporting(id, { disk_short: true, stale: true }),
     { disks: 'nearly full on node #', current: 'node # is stale.* => remove other files' },
-    false,
+    true,
   ],
   [
     'has a stuck thread',
@@ -273,7 +273,7 @@ const MEMBER_CASES: readonly [
       connections: 'no connection to node #.* => fix the network',
       current: ' => fix the network between node # and the leader, node 1',
     },
-    false,
+    true,
   ],
   [
     'runs an earlier release',
@@ -366,7 +366,45 @@ test.for<[string, Situation, Said]>([
   [
     'the disks of two voters are full',
     { reports: { 1: { disk_short: true }, 2: { disk_short: true } } },
-    { writes: /too few voters have enough free space.*node 1, node 2/, disks: /node 1, node 2/ },
+    {
+      writes: /too few voters have enough free space.*node 1, node 2/,
+      disks: /node 1, node 2/,
+      failures: /too few voters can store writes, because node 1 has a nearly full disk, and node 2/,
+    },
+  ],
+  [
+    'a voter is receiving a snapshot',
+    reporting(1, { snapshots_to: [3] }),
+    { failures: /stops if another voter fails => wait for node 3 .*: node 3 is waiting for a snapshot$/ },
+  ],
+  [
+    'one voter is behind, and another is dead',
+    { ...gone(2, 'down'), ...reporting(1, { write_obstacles: { 3: 'behind' } }) },
+    {
+      writes: /^too few voters .* node 3 is behind the leader => start node 2, and wait for node 3/,
+      failures: /^too few voters/,
+      connections: /node 2/,
+    },
+  ],
+  [
+    'new connections fail, but the links work',
+    { silent: byId(() => ({ cause: 'timeout', responds: true }), [2, 3]) },
+    { connections: /^node 1 can't open a connection to node 2, node 3, although .* => check DNS/ },
+  ],
+  [
+    'new connections to the leader fail, but its link works',
+    { asked: 2, silent: { 1: { cause: 'down', responds: true } } },
+    { leader: /node 1 is the leader, but node 2 can't open a connection/, connections: / => check DNS/ },
+  ],
+  [
+    'only the node that is asked has no contact with a learner',
+    { asked: 2, silent: { 4: { cause: 'down' } }, cut: [2, 4] },
+    { connections: /^node 2 can't open a connection to node 4, although/ },
+  ],
+  [
+    'a preferred voter keeps losing the leadership',
+    reporting(1, { passed_over: { 2: 'unstable' } }),
+    { 'warning leader': /^node 2 has a higher leader_priority .* repeatedly lost .* => check the disk/ },
   ],
   [
     'the state is full',
@@ -509,7 +547,10 @@ test.for<[string, Situation, Said]>([
   [
     'two followers have no link',
     { cut: [2, 3] },
-    { 'warning links': /node 2: it has no connection to node 3/ },
+    {
+      'warning links': /node 2: it has no connection to node 3/,
+      failures: /stops if another voter fails => fix the network between node 2, node 3$/,
+    },
   ],
   [
     'a learner of an earlier release does not answer the leader',
@@ -634,6 +675,11 @@ test('the advice for a stale learner mentions the snapshot that it is waiting fo
 test('no transfer is advised if all voters are slow', () => {
   expect(said({ all: slow('disk') })).toHaveProperty('warning slow');
   expect(JSON.stringify(said({ all: slow('disk') }))).not.toContain('transfer-leader');
+});
+
+test('no restore is advised while a member confirms a quorum', () => {
+  expect(JSON.stringify(said(TWO_DEAD))).not.toContain('restore');
+  expect(said({ ...TWO_DEAD, all: LEADERLESS }).writes).toContain('restore');
 });
 
 test('a restore is advised if the hanging disks leave no quorum for a replacement', () => {

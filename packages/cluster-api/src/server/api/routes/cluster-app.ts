@@ -113,7 +113,10 @@ type PassedDeps = Pick<
 >;
 
 /** The parts of a running node that the API needs. */
-export interface ClusterParts extends PassedDeps, StatusParts, Pick<MemberStatusesParts, 'security'> {
+export interface ClusterParts
+  extends PassedDeps,
+    StatusParts,
+    Pick<MemberStatusesParts, 'security' | 'pings'> {
   readonly snapshots: Pick<Snapshots, 'take' | 'rewrites'>;
   readonly config: Pick<NodeConfig, 'limits'>;
 }

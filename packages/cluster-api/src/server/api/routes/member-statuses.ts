@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
 import type { Silence } from '@metad/metad-api/client';
 import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
@@ -5,6 +6,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
 import { HeadersTimeoutError, readStart, sendRequest } from '../../peers/client-request.ts';
 import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts';
 import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
@@ -15,6 +17,7 @@ import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
 /** A member that takes longer is shown without its own status. */
 const STATUS_TIMEOUT_MS = 1_500;
+const PONG_CHECK_MS = 20;
 /** More than the size of a member's status in a very large cluster. */
 const MAX_STATUS_BYTES = 256 * 1024;
 
@@ -60,6 +63,7 @@ const FIRST_RELEASE = {
 export interface MemberStatusesParts {
   readonly node: Pick<Node, 'id' | 'state' | 'status'>;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly pings: Pick<SlownessWatch, 'ping' | 'hasResponded'>;
   readonly clusterToken: Pick<ClusterToken, 'value'>;
   readonly security: Pick<LinkSecurity, 'waysToConnect'>;
   readonly learners: Pick<InvitedLearners, 'links'>;
@@ -79,14 +83,29 @@ export async function readMemberStatuses(
     if (invitation !== undefined) return await askLearner(id, ownStatus, parts);
     const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
     if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, ownStatus, parts);
+    const askedAt = performance.now();
+    parts.pings.ping(id);
     const answer = await readStatus(id, addr, parts);
-    return ('status' in answer ? findImpostor(answer.status, id, ownStatus) : null) ?? answer;
+    if ('status' in answer) return findImpostor(answer.status, id, ownStatus) ?? answer;
+    const isUnreached = answer.cause === 'down' || answer.cause === 'timeout';
+    return isUnreached && (await respondsOnLink(id, askedAt, parts)) ? { ...answer, responds: true } : answer;
   };
   const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
   const answers = await Promise.all(others.map(async ([id, record]) => [id, await ask(id, record)] as const));
   const unreachable = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, answer] as const]));
   const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
   return [{ ...ownStatus, silent: Object.fromEntries(unreachable) }, ...statuses];
+}
+
+/** Whether a voter has responded to a ping since `askedAt`. It then works, although new connections to it fail. */
+async function respondsOnLink(id: NodeId, askedAt: number, parts: MemberStatusesParts): Promise<boolean> {
+  if (!isVoter(parts.node.status().membership.membership, id)) return false;
+  while (parts.transport.linkedPeer(id) !== null) {
+    if (parts.pings.hasResponded(id, askedAt)) return true;
+    if (performance.now() - askedAt >= STATUS_TIMEOUT_MS) break;
+    await setTimeout(PONG_CHECK_MS);
+  }
+  return false;
 }
 
 async function askLearner(
@@ -189,6 +208,7 @@ async function readStatus(
         };
   } catch (error) {
     if (error instanceof HeadersTimeoutError || signal.aborted) return { cause: 'timeout' };
+    if (Object(error).code === 'EAI_AGAIN') return { cause: 'timeout', detail: printable(reasonOf(error)) };
     const isDown = error instanceof Error && 'code' in error && DOWN.has(error.code);
     return isDown ? { cause: 'down' } : { cause: 'failed', detail: printable(reasonOf(error)) };
   }

@@ -7,11 +7,13 @@ import { findExposures } from '../../config/exposures.ts';
 import { manageAddressOf } from '../../config/manage-address.ts';
 import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { DataChecks } from '../../node/comparisons/data-checks.ts';
-import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
+import { linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
 import type { MemberDisks } from '../../node/disk/disk-watch.ts';
 import type { SyncProbe } from '../../node/disk/sync-probe.ts';
+import type { TransferPolicy } from '../../node/leadership/transfer-policy.ts';
+import type { VoterConditions } from '../../node/leadership/voter-conditions.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { DelayMeter } from '../../node/slowness/delay-meter.ts';
 import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
@@ -43,6 +45,8 @@ export interface StatusParts {
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
   readonly delayMeter: Pick<DelayMeter, 'delays'>;
   readonly slownessWatch: Pick<SlownessWatch, 'slowness' | 'roundTripsMs'>;
+  readonly conditions: Pick<VoterConditions, 'faultTolerance' | 'obstacles'>;
+  readonly transferPolicy: Pick<TransferPolicy, 'passedOver'>;
   /** Nodes of other clusters that recently tried to connect because they list this node as a member. */
   readonly strays: Pick<OtherClusterNodes, 'list'>;
   /** The cluster's time; null if it is not known yet. */
@@ -75,7 +79,9 @@ export function statusOf(parts: StatusParts): NodeStatus {
     instance,
     instances: nodesJson(membership.nodes, (record) => record.instance ?? null),
     links: Object.fromEntries(links),
-    fault_tolerance: faultTolerance(status, links),
+    fault_tolerance: parts.conditions.faultTolerance(status),
+    write_obstacles: parts.conditions.obstacles(status),
+    passed_over: parts.transferPolicy.passedOver(status),
     removed: node.state.isRemoved,
     waits_for: node.state.waitsFor,
     feature_level: state.featureLevel,

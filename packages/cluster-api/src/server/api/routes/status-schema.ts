@@ -10,6 +10,7 @@ import type {
 } from '@metad/metad-api/client';
 import { isPlaceName, MAX_PLACE_NAME_LENGTH, type SchemaOf, type ShapeOf } from '@metad/metad-api/internal';
 import { z } from 'zod';
+import { WRITE_OBSTACLES } from '../../../common/quorum/write-quorum.ts';
 import type { ClientResult } from './client-types.ts';
 import { COMPARISON, LAST_REPAIR } from './comparison-schema.ts';
 
@@ -130,6 +131,10 @@ const SILENCE = z.object({
     .enum(['repairing', 'quarantined'])
     .describe('Present if the member reported that its data is damaged')
     .optional(),
+  responds: z
+    .literal(true)
+    .describe('Present if the member still responds on its existing peer connection')
+    .optional(),
 } satisfies ShapeOf<Silence>);
 
 /** The fields that the typed client knows. */
@@ -211,6 +216,12 @@ const TYPED = {
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
     .describe("The node's timeout settings, which must be long enough for the round trips between voters"),
   snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
+  write_obstacles: byId(z.enum(WRITE_OBSTACLES)).describe(
+    'On the leader: the voters that do not count toward a quorum for writes, each with the reason',
+  ),
+  passed_over: byId(z.enum(['cutsOff', 'unstable'])).describe(
+    'On the leader: the voters that do not get the leadership despite a higher priority, because they would cut off a member, or have repeatedly failed as the leader',
+  ),
   leader_priority: COUNT.describe('The preference for this node as the leader. Higher numbers are preferred'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),

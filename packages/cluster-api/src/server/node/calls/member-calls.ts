@@ -6,6 +6,7 @@ import {
   type RaftStatus,
   unreachable,
 } from '@metad/raft-core';
+import { describeObstacle } from '../../../common/quorum/write-quorum.ts';
 import { readNodeAddress } from '../../../common/values/address.ts';
 import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
 import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
@@ -13,8 +14,11 @@ import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
 import type { Call, CallError, CallOutcome, LearnerProof, MemberChange } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
+import type { TransferPolicy } from '../leadership/transfer-policy.ts';
 import { ChangeOrder, type ChangeOrderOptions, type PendingChange } from './change-order.ts';
 import { refuse } from './problem.ts';
+
+const DEFAULT_MANAGE_PORT = 9611;
 
 type Change = () => Promise<CallOutcome>;
 
@@ -22,6 +26,7 @@ export interface MemberCallsOptions {
   readonly runtime: Runtime;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'identify'>;
+  readonly transferPolicy: Pick<TransferPolicy, 'findRefusal' | 'ranking' | 'transfer'>;
   readonly clusterId: () => string | null;
   /** The lowest feature level that a new node must know. */
   readonly requiredLevel: () => number;
@@ -148,6 +153,11 @@ export class MemberCalls {
   async #identify(id: NodeId, addr: string): Promise<Identified | { refusal: CallError }> {
     const outcome = await this.#ask(addr);
     const { clusterId } = this.#options;
+    // A manage port refuses the handshake, which looks like a wrong cluster token.
+    if (outcome.type === 'failed' && addr.endsWith(`:${DEFAULT_MANAGE_PORT}`)) {
+      const message = `node ${id} does not respond at ${addr}, which is usually a manage port: specify the port of its --listen_cluster (21001 by default), and check that the node runs`;
+      return { refusal: { type: 'unreachable', message } };
+    }
     if (outcome.type === 'failed') {
       const advice =
         this.#recordOf(id) === undefined
@@ -240,8 +250,7 @@ export class MemberCalls {
   }
 
   async #transferLeader(to: NodeId | null, change: PendingChange): Promise<CallOutcome> {
-    const { runtime, node, admissions, membershipPatienceTicks } = this.#options;
-    const { role, membership, timers } = node.status();
+    const { node, admissions, membershipPatienceTicks } = this.#options;
     // The leader keeps its role by appending the same membership again. The target of an earlier transfer is then missing
     // an entry, and can't win an election. The entry also invalidates the conditions of delayed transfers.
     if (to === node.id)
@@ -250,19 +259,44 @@ export class MemberCalls {
           node.changeMembership({ type: 'moveNodes', addresses: new Map() }, membershipPatienceTicks),
         ),
       );
-    // Raft's request to start an election never expires, so it must not wait in the socket of a frozen voter.
-    if (role === 'leader' && to !== null && isVoter(membership.membership, to)) {
-      const since = runtime.now();
-      const isOver = (status: RaftStatus) =>
-        status.role !== 'leader' || node.contact.hasResponded(to, since) || change.findRefusal() !== null;
-      if (!(await node.until(isOver, timers.electionTimeoutTicks))) return TRANSFER_TIMED_OUT;
-    }
-    return change.begin(() => this.#handOver(to));
+    const outcome = await this.#attemptTransfer(to, change);
+    // The policy now prefers another voter to the one that has failed.
+    const mayRepeat = to === null && outcome === TRANSFER_TIMED_OUT && node.state.leader === node.id;
+    if (!mayRepeat) return outcome;
+    // The first target may still take over, so a refusal would not be definite.
+    const second = await this.#attemptTransfer(to, change);
+    return second.type === 'done' ? second : outcome;
   }
 
-  async #handOver(to: NodeId | null): Promise<CallOutcome> {
-    const { node } = this.#options;
-    const outcome = await node.transferLeadership(to);
+  /** Waits briefly for a target that can take over, because a voter may have just started. Writes continue meanwhile. */
+  async #attemptTransfer(to: NodeId | null, change: PendingChange): Promise<CallOutcome> {
+    const { runtime, node, transferPolicy } = this.#options;
+    const reason = to === null ? 'requested' : 'named';
+    const since = runtime.now();
+    const candidates = () => transferPolicy.ranking().filter((voter) => voter === (to ?? voter));
+    // Raft's request to start an election never expires, so it must not wait in the socket of a frozen voter.
+    const findRefusal = (voter: NodeId) =>
+      transferPolicy.findRefusal(voter, reason) ??
+      (node.contact.hasResponded(voter, since) ? null : describeObstacle(voter, 'unreachable'));
+    const isOver = ({ role }: RaftStatus) => {
+      const [best] = candidates();
+      return (
+        role !== 'leader' || best === undefined || findRefusal(best) === null || change.findRefusal() !== null
+      );
+    };
+    if (!isOver(node.status())) await node.until(isOver, 2 * node.status().timers.electionTimeoutTicks);
+    if (node.isStopped) return refuse({ type: 'stopping' });
+    if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
+    const target = candidates().find((voter) => findRefusal(voter) === null);
+    if (target !== undefined) return change.begin(() => this.#handOver(target));
+    return refuse(
+      change.findRefusal() ?? { type: 'conflict', message: noTarget(to, candidates().map(findRefusal)) },
+    );
+  }
+
+  async #handOver(to: NodeId): Promise<CallOutcome> {
+    const { node, transferPolicy } = this.#options;
+    const outcome = await transferPolicy.transfer(to);
     switch (outcome) {
       case 'transferred': {
         const { lastLog, membership } = node.status();
@@ -297,10 +331,10 @@ function hasExactlyVoters(voters: readonly NodeId[], { configs: [config = []] }:
   return new Set(voters).size === config.length && voters.every((node) => config.includes(node));
 }
 
-function noTarget(to: NodeId | null): string {
-  return to === null
-    ? 'no other voter can become leader'
-    : `node ${to} can't become leader: it is not a voter`;
+function noTarget(to: NodeId | null, refusals: readonly (string | null)[] = []): string {
+  const problem = to === null ? 'no other voter can become leader' : `node ${to} can't become leader`;
+  if (refusals.length > 0) return `${problem}, because ${refusals.join(', and ')}; run metadctl check health`;
+  return to === null ? problem : `${problem}: it is not a voter`;
 }
 
 function conflict(message: string): { refusal: CallError } {

@@ -8,14 +8,13 @@ import {
   type RaftPlace,
   type RaftStatus,
   type StoredMembership,
-  spareVoters,
   voteResult,
 } from '@metad/raft-core';
 import { hostNameIn } from '../../../common/values/address.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { Runtime } from '../../process/runtime.ts';
 
-// Views of the membership: which nodes to dial, which of them are connected, and how many more may fail.
+// Views of the membership: which nodes to dial, and which of them are connected.
 
 /**
  * The members that have a cluster port: all but the invited learners, which are untrusted read replicas that joined by
@@ -144,17 +143,4 @@ export function reachesQuorum(
 ): boolean {
   const isReached = (node: NodeId) => node === id || transport.linkedPeer(node) !== null;
   return voteResult(membership.membership.configs, isReached) === 'won';
-}
-
-/**
- * How many more voters may fail before the cluster can't commit any more, as far as this node knows. A leader counts
- * the voters that answer it, any other node those that it is connected with. 0 without a leader.
- */
-export function faultTolerance(status: RaftStatus, links: ReadonlyMap<NodeId, boolean>): number {
-  const { id, role, leader, peers } = status;
-  const { configs } = status.membership.membership;
-  if (leader === null || configs.length === 0) return 0;
-  const works = (node: NodeId) =>
-    role === 'leader' ? peers.get(node)?.recentlyActive === true : node === id || links.get(node) === true;
-  return spareVoters(configs, works);
 }

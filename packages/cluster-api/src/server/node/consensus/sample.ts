@@ -2,19 +2,21 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Store } from '@metad/kv-store';
 import { servingOf } from '@metad/metad-api/internal';
+import type { RaftStatus } from '@metad/raft-core';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { supportedLevels } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { configOnDisk, droppedLogLines } from '../../process/vitals.ts';
 import type { DiskSpace } from '../disk/disk-reserve.ts';
 import { MetricRegistry } from '../metrics/metric-registry.ts';
-import { faultTolerance, invitedNodes, linksOf } from './members.ts';
+import { invitedNodes, linksOf } from './members.ts';
 import type { Node } from './node.ts';
 
 export interface SampleSources {
   readonly node: Node;
   readonly store: Store;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly conditions: { faultTolerance(status: RaftStatus): number };
   readonly config: NodeConfig;
   readonly disk: DiskSpace;
 }
@@ -35,9 +37,8 @@ export function takeSample(sources: SampleSources): MetricRegistry {
 
 type Reading = readonly [name: string, help: string, value: number | boolean];
 
-function nodeGauges({ node, store, transport, config }: SampleSources): Reading[] {
+function nodeGauges({ node, store, conditions, config }: SampleSources): Reading[] {
   const status = node.status();
-  const links = linksOf(status, transport);
   const { configs, nodes } = status.membership.membership;
   const voters = new Set(configs.flat()).size;
   return [
@@ -84,7 +85,7 @@ function nodeGauges({ node, store, transport, config }: SampleSources): Reading[
     [
       'metad_fault_tolerance',
       'How many more voters can fail without a loss of quorum. Also 0 if the quorum is already lost.',
-      faultTolerance(status, links),
+      conditions.faultTolerance(status),
     ],
     [
       'metad_raft_compacted_index',

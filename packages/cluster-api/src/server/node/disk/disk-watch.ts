@@ -10,13 +10,10 @@ export interface DiskWatchOptions {
   readonly disks: MemberDisks;
   /** Tells every peer how many bytes of writes fit on this node's disk. May be lost. */
   readonly send: (writableBytes: number) => void;
-  /** Transfers the leadership to `to`, if this node is the leader. Resolves when that has ended. */
+  /** Transfers the leadership to `to`. Resolves when that has ended. */
   readonly handOver: (to: NodeId) => Promise<unknown>;
-  /**
-   * Whether the log can bring this peer up to date. Only such a peer is chosen as the next leader, because this node's
-   * full disk has no free space for taking a snapshot.
-   */
-  readonly followsLog: (peer: NodeId) => boolean;
+  /** Whether this node is the leader, and `TransferPolicy` accepts this voter as its successor. */
+  readonly mayTakeOver: (voter: NodeId) => boolean;
   /** Called when the disk fails. */
   readonly onFault: (error: unknown) => void;
   readonly logger: Logger;
@@ -98,10 +95,12 @@ export class DiskWatch implements DiskAccess {
    * must be avoided.
    */
   async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
-    const { disks, handOver, followsLog } = this.#options;
+    const { disks, handOver, mayTakeOver } = this.#options;
     const leastBytes = reserveBytes / 8 + 2 * writableBytes;
     const successor =
-      disks.neededVotersShortOfSpace().length === 0 ? disks.voterWithMostSpace(leastBytes, followsLog) : null;
+      disks.neededVotersShortOfSpace().length === 0
+        ? disks.voterWithMostSpace(leastBytes, mayTakeOver)
+        : null;
     if (successor === null) return;
     this.#isHandingOver = true;
     await handOver(successor);

@@ -1,5 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
 import type { Delays, SpeedReport } from '../../peers/wire/speed-report.ts';
+import type { TransferPolicy } from '../leadership/transfer-policy.ts';
 
 // Pure functions that decide whether a node is slow, and whether the leader transfers the leadership. They only affect
 // which node leads, so a wrong measurement cannot harm safety.
@@ -66,8 +67,8 @@ export interface LeaderSituation {
   readonly own: SpeedReport;
   /** See `Verdict.slowChecks`. */
   readonly slowChecks: number;
-  /** The other voters that keep up with the log. */
   readonly voters: readonly VoterReport[];
+  readonly policy: Pick<TransferPolicy, 'accepts' | 'setbacksOf'>;
 }
 
 export interface TransferDecision {
@@ -129,24 +130,35 @@ export function outrankedVoters(voters: readonly VoterReport[]): NodeId[] {
   return voters.filter((voter) => effectivePriority(voter) < highest).map(({ node }) => node);
 }
 
-/** Decides all automatic transfers. Returns null if the leader should keep the leadership for now. */
+/** Decides on a transfer for slowness or priority. Returns null if the leader should keep the leadership for now. */
 export function decideTransfer(situation: LeaderSituation): TransferDecision | null {
-  const { now, leadingSince, lastAttempt, avoidsSlowLeader, own, slowChecks, voters } = situation;
+  const { now, leadingSince, lastAttempt, avoidsSlowLeader, own, slowChecks, voters, policy } = situation;
   if (now - leadingSince < MIN_LEADING_MS || isRateLimited(lastAttempt, now)) return null;
   const candidates = voters
     .filter(isHealthy)
-    .sort((a, b) => effectivePriority(b) - effectivePriority(a) || fastestFirst(a, b));
-  const faster = candidates.find((voter) => isSlower(own, voter, SLOW));
+    .sort(
+      (a, b) =>
+        effectivePriority(b) - effectivePriority(a) ||
+        policy.setbacksOf(a.node) - policy.setbacksOf(b.node) ||
+        fastestFirst(a, b),
+    );
   // The verdict outlasts a fault by several checks. One more slow check in that time proves nothing, because the other
   // voters may have slowed down too, and their reports are older than the leader's own measurement.
   const isStillSlow = own.isSlow && slowChecks >= CONFIRMING_CHECKS;
-  if (avoidsSlowLeader && isStillSlow && faster !== undefined) {
+  const faster =
+    avoidsSlowLeader && isStillSlow
+      ? candidates.find((voter) => isSlower(own, voter, SLOW) && policy.accepts(voter.node, 'slowness'))
+      : undefined;
+  if (faster !== undefined) {
     const isRepeated = lastAttempt !== null && now - lastAttempt.at < 2 * MAX_PAUSE_MS;
     const pauseMs = isRepeated ? Math.min(2 * lastAttempt.pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS;
     return { to: faster, reason: 'slowness', attempt: { at: now, pauseMs } };
   }
   const preferred = candidates.find(
-    (voter) => effectivePriority(voter) > own.priority && !isSlower(voter, own, SLOW),
+    (voter) =>
+      effectivePriority(voter) > own.priority &&
+      !isSlower(voter, own, SLOW) &&
+      policy.accepts(voter.node, 'priority'),
   );
   return preferred
     ? { to: preferred, reason: 'priority', attempt: { at: now, pauseMs: PRIORITY_PAUSE_MS } }

@@ -1,9 +1,11 @@
-import { type LogIndex, majority, type NodeId, type RaftStatus } from '@metad/raft-core';
+import { majority, type NodeId, type RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SpeedHandlers } from '../../peers/transport.ts';
 import type { SpeedReport } from '../../peers/wire/speed-report.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
+import type { TransferPolicy } from '../leadership/transfer-policy.ts';
+import type { VoterConditions } from '../leadership/voter-conditions.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import {
   CAUSES,
@@ -26,7 +28,9 @@ import { Probation } from './probation.ts';
 
 export interface SlownessWatchOptions {
   readonly runtime: Runtime;
-  readonly node: Pick<Node, 'id' | 'state' | 'status' | 'isStopped' | 'peerEvents' | 'transferLeadership'>;
+  readonly node: Pick<Node, 'id' | 'state' | 'status' | 'isStopped' | 'peerEvents'>;
+  readonly conditions: Pick<VoterConditions, 'notePong' | 'noteUnresponsive' | 'check'>;
+  readonly transferPolicy: TransferPolicy;
   readonly meter: DelayMeter;
   readonly ping: (voter: NodeId) => void;
   readonly isDiskShort: () => boolean;
@@ -58,8 +62,6 @@ const MAX_PONG_AGE_MS = 3_000;
 const BACKLOG_ALLOWANCE_MS = 500;
 /** A link is considered full for this long after the last sign of a backlog. */
 const BACKLOG_MS = 1_000;
-/** A voter keeps up with the log if it has the entries that the leader had this many checks ago. */
-const MAX_LAG_CHECKS = 8;
 /** The status shows the shortest of this many round trips, so that a stall does not look like distance. */
 const RECENT_PONGS = 5;
 /** An fsync of this length is logged even if no voter is faster. */
@@ -74,8 +76,6 @@ export class SlownessWatch implements SpeedHandlers {
   slowness: Slowness | null = null;
   readonly #options: SlownessWatchOptions;
   readonly #pongs = new Map<NodeId, Pong>();
-  /** The last synced index at each of the latest checks, oldest first. */
-  readonly #syncedIndexes: LogIndex[] = [];
   readonly #probation = new Probation();
   #verdict = NOT_SLOW;
   #hasLoggedSlowFsync = false;
@@ -117,6 +117,15 @@ export class SlownessWatch implements SpeedHandlers {
     );
   }
 
+  ping(voter: NodeId): void {
+    this.#options.ping(voter);
+  }
+
+  /** Whether a pong of this voter has arrived after this time of the runtime's clock. */
+  hasResponded(voter: NodeId, since: number): boolean {
+    return (this.#pongs.get(voter)?.receivedAt ?? since) > since;
+  }
+
   pong(from: NodeId, sentAt: number, report: SpeedReport | undefined): void {
     const { runtime, meter } = this.#options;
     const measuredMs = meter.roundTripMs(sentAt);
@@ -126,6 +135,7 @@ export class SlownessWatch implements SpeedHandlers {
     const recentMs = [...(this.#pongs.get(from)?.recentMs ?? []), measuredMs].slice(-RECENT_PONGS);
     const receivedAt = runtime.now();
     this.#pongs.set(from, { receivedAt, roundTripMs, unloadedMs, recentMs, report });
+    this.#options.conditions.notePong(from, report?.condition);
     if (report && isHealthy(report)) this.#probation.noteHealthy(from, receivedAt);
     else this.#probation.noteFailure(from, receivedAt);
   }
@@ -153,19 +163,28 @@ export class SlownessWatch implements SpeedHandlers {
       canLead,
       priority,
       isRateLimited: isRateLimited(this.#lastAttempt, runtime.now()),
+      condition: this.#options.conditions.check(status),
     };
     // A node that cannot reach a quorum sends no report, because it is neither a useful baseline nor a possible leader.
     this.#report = networkMs === undefined ? undefined : own;
-    if (this.#syncedIndexes.push(status.persisted) > MAX_LAG_CHECKS) this.#syncedIndexes.shift();
     this.#lastLeader = status.leader ?? this.#lastLeader;
     // Even without the setting, a transfer that an operator or a shutdown starts should choose a healthy voter.
     const candidates = avoidsSlowLeader ? [...reports, { ...own, node: node.id }] : reports;
-    // Other nodes in this set only affect the choice of a successor, so priorities never delay an election.
-    node.peerEvents.slowNodes(
-      new Set([...nodesToAvoid(candidates, this.#lastLeader), ...outrankedVoters(reports)]),
+    const avoided = new Set([...nodesToAvoid(candidates, this.#lastLeader), ...outrankedVoters(reports)]);
+    const { transferPolicy } = this.#options;
+    const all = [...reports, { node: node.id, priority }];
+    transferPolicy.observe(
+      status.leader,
+      new Map(all.map((one) => [one.node, { priority: one.priority, isAvoided: avoided.has(one.node) }])),
     );
-    if (node.state.role === 'leader' && status.transferTo === null)
-      this.#considerTransfer(status, own, reports);
+    // Raft transfers the leadership by itself if the leader is removed or damaged. On a leader, the other nodes in this
+    // set only affect that choice, so priorities never delay an election.
+    const leads = node.state.role === 'leader';
+    const ownSlowness = avoided.has(node.id) ? [node.id] : [];
+    node.peerEvents.slowNodes(
+      leads ? new Set([...ownSlowness, ...transferPolicy.inferiorTargets()]) : avoided,
+    );
+    if (leads && status.transferTo === null) this.#considerTransfer(status, own, reports);
   }
 
   /** Discards old pongs and those of learners, and returns the reports in the remaining pongs. */
@@ -174,6 +193,7 @@ export class SlownessWatch implements SpeedHandlers {
     for (const [node, { receivedAt }] of this.#pongs) {
       if (now - receivedAt <= MAX_PONG_AGE_MS && voters.includes(node)) continue;
       this.#pongs.delete(node);
+      this.#options.conditions.noteUnresponsive(node);
       this.#probation.noteFailure(node, now);
     }
     return [...this.#pongs].flatMap(([node, { report }]) =>
@@ -214,14 +234,10 @@ export class SlownessWatch implements SpeedHandlers {
     );
   }
 
-  #considerTransfer({ term, peers }: RaftStatus, own: SpeedReport, reports: readonly VoterReport[]): void {
-    const { runtime, node, avoidsSlowLeader, logger } = this.#options;
+  #considerTransfer({ term }: RaftStatus, own: SpeedReport, reports: readonly VoterReport[]): void {
+    const { runtime, avoidsSlowLeader, transferPolicy } = this.#options;
     const now = runtime.now();
     if (term !== this.#leadership.term) this.#leadership = { term, since: now };
-    const keepsUp = (voter: VoterReport) => {
-      const peer = peers.get(voter.node);
-      return peer?.state === 'replicate' && peer.matched >= (this.#syncedIndexes[0] ?? 0);
-    };
     const decision = decideTransfer({
       now,
       leadingSince: this.#leadership.since,
@@ -229,19 +245,14 @@ export class SlownessWatch implements SpeedHandlers {
       avoidsSlowLeader,
       own,
       slowChecks: this.#verdict.slowChecks,
-      voters: reports.filter(keepsUp),
+      voters: reports,
+      policy: transferPolicy,
     });
     if (decision === null) return;
     const { to, attempt } = decision;
     this.#lastAttempt = attempt;
     this.#announce(decision, own);
-    void node.transferLeadership(to.node).then((outcome) => {
-      if (outcome !== 'timedOut') return;
-      this.#probation.noteFailure(to.node, runtime.now());
-      logger.warn(
-        `node ${to.node} did not take over the leadership in time; this node remains the leader, and will not try again for at least ${attempt.pauseMs / 1000} s`,
-      );
-    });
+    void transferPolicy.transfer(to.node);
   }
 
   #announce({ to, reason }: TransferDecision, own: SpeedReport): void {

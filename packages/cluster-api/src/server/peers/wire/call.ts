@@ -59,7 +59,7 @@ export type MemberChange = { readonly basedOn?: ChangeBasis } & (
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
   /** New addresses of members. */
   | { readonly type: 'moveMembers'; readonly addresses: ReadonlyMap<NodeId, string> }
-  /** If `to` is null, the leader chooses the voter with the most complete log. */
+  /** If `to` is null, the leader chooses the target. */
   | { readonly type: 'transferLeader'; readonly to: NodeId | null }
 );
 

@@ -22,6 +22,9 @@ export const FRAGMENTS_PROTOCOL = 4;
 /** The first version in which a membership change can have a condition, and can be canceled. */
 export const ORDERED_CHANGES_PROTOCOL = 5;
 
+/** The first version in which a speed report has the voter's condition. */
+export const CONDITIONS_PROTOCOL = 5;
+
 /**
  * The versions that this release supports. To introduce a new one: raise PEER_PROTOCOL_VERSION, keep `oldest` as it
  * is for one release, and encode frames in the version of their link, on which the handshake agrees, as in

@@ -1,4 +1,6 @@
-import type { WireReader } from '@metad/kv-store/internal';
+import { WireError, type WireReader } from '@metad/kv-store/internal';
+import type { NodeId } from '@metad/raft-core';
+import { readList, readNodeId } from './record-codec.ts';
 
 /** The delays that would slow down commits if this node were the leader, in whole milliseconds. */
 export interface Delays {
@@ -8,6 +10,19 @@ export interface Delays {
   readonly network: number;
   /** The pauses of its consensus thread: their length, multiplied by their share of the time. */
   readonly process: number;
+}
+
+export const MAX_MISSED_MEMBERS = 64;
+
+/** What a voter says about its ability to store entries and to lead. */
+export interface Condition {
+  readonly hasFullDisk: boolean;
+  readonly hasBrokenDisk: boolean;
+  readonly isDamaged: boolean;
+  /** The members with which the voter has no contact, up to `MAX_MISSED_MEMBERS`. Invited learners come last. */
+  readonly missed: readonly NodeId[];
+  /** Null unless the voter is the leader. */
+  readonly faultTolerance: number | null;
 }
 
 /** What a voter says about its own speed in each pong. */
@@ -20,6 +35,8 @@ export interface SpeedReport {
   readonly priority: number;
   /** Whether the rate limit would keep the voter from passing the leadership on. */
   readonly isRateLimited: boolean;
+  /** Absent before `CONDITIONS_PROTOCOL`. */
+  readonly condition?: Condition;
 }
 
 export function writeSpeedReport({
@@ -28,12 +45,17 @@ export function writeSpeedReport({
   canLead,
   priority,
   isRateLimited,
+  condition,
 }: SpeedReport): unknown[] {
-  return [delays.disk, delays.network, delays.process, isSlow, canLead, priority, isRateLimited];
+  const fields = [delays.disk, delays.network, delays.process, isSlow, canLead, priority, isRateLimited];
+  if (condition === undefined) return fields;
+  const { hasFullDisk, hasBrokenDisk, isDamaged, missed, faultTolerance } = condition;
+  return [...fields, [hasFullDisk, hasBrokenDisk, isDamaged, missed, faultTolerance]];
 }
 
 export function readSpeedReport(reader: WireReader): SpeedReport {
-  reader.tuple(7);
+  const fields = reader.array();
+  if (fields !== 7 && fields !== 8) throw new WireError('a speed report must have 7 or 8 fields');
   const delays = { disk: reader.integer(), network: reader.integer(), process: reader.integer() };
   return {
     delays,
@@ -41,5 +63,19 @@ export function readSpeedReport(reader: WireReader): SpeedReport {
     canLead: reader.boolean(),
     priority: reader.integer(),
     isRateLimited: reader.boolean(),
+    ...(fields === 8 && { condition: readCondition(reader) }),
   };
+}
+
+function readCondition(reader: WireReader): Condition {
+  reader.tuple(5);
+  const condition = {
+    hasFullDisk: reader.boolean(),
+    hasBrokenDisk: reader.boolean(),
+    isDamaged: reader.boolean(),
+    missed: readList(reader, () => readNodeId(reader)),
+    faultTolerance: reader.skipNil() ? null : reader.integer(),
+  };
+  if (condition.missed.length > MAX_MISSED_MEMBERS) throw new WireError('a pong lists too many members');
+  return condition;
 }

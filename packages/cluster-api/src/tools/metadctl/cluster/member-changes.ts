@@ -1,6 +1,9 @@
+import { spareAmong } from '../../../common/quorum/write-quorum.ts';
 import { readNodeAddress } from '../../../common/values/address.ts';
 import {
   type ClusterView,
+  countsForWrites,
+  describeObstacles,
   describeTolerance,
   hasCaughtUp,
   isInvited,
@@ -211,7 +214,7 @@ export class MemberChanges {
   }
 
   /**
-   * Replaces the set of voters. Refuses if no majority of the new voters is reachable, because the cluster would stop.
+   * Replaces the set of voters. Refuses if the cluster would then be unable to commit writes.
    */
   async #setVoters(view: ClusterView, voters: readonly number[]): Promise<void> {
     const { client, signal } = this.#session;
@@ -220,13 +223,15 @@ export class MemberChanges {
       throw new CommandError(
         'this change would remove the only voter; add another voter first, with metadctl member add',
       );
-    const unreachable = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
-    if (2 * unreachable.length >= voters.length) {
-      const reason = `a quorum of the remaining voters needs ${listNodes(unreachable)}, which can't be reached`;
-      throw new CommandError(
-        `this would stop the cluster, because ${reason}; start or replace each unreachable voter first`,
-      );
-    }
+    // Directly after an election or a restart, a voter needs a moment before it counts.
+    const deadline = performance.now() + CONNECT_MS;
+    const findObstacle = (now: ClusterView) => {
+      const danger = findDanger(now, voters);
+      if (danger === null) return null;
+      if (performance.now() < deadline) return 'waiting for a quorum of the new voters';
+      throw new CommandError(`this would stop the cluster, because ${danger}`);
+    };
+    if (findObstacle(view) !== null) await this.#until(findObstacle);
     const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
     // The invitations are read before the change, because the queried node may be the one that leaves.
     const invitations = leaving.length > 0 ? await readValidInvitations(this.#session) : [];
@@ -288,6 +293,7 @@ export class MemberChanges {
   /** Waits until there is a leader, and no other change in progress. */
   #waitUntilStable(): Promise<ClusterView> {
     let startedAt: number | undefined;
+    let hasWarned = false;
     return this.#until((view) => {
       // The first view may have waited for a node to start.
       startedAt ??= performance.now();
@@ -298,6 +304,11 @@ export class MemberChanges {
       // A node that is cut off may see the leader's status, but can't send it a change.
       if (asked.current_leader !== null && (leader !== null || isLeaderStatusHidden(view)))
         return isChanging ? 'waiting for another membership change to finish' : null;
+      if (!view.hasQuorum && !hasWarned && performance.now() - startedAt > CONNECT_MS) {
+        hasWarned = true;
+        hideProgress();
+        this.#session.warn(`${describeTolerance(view)}; waiting up to ${PATIENCE_MS / 1000} s for a leader`);
+      }
       if (performance.now() - startedAt < PATIENCE_MS) return 'waiting for a leader';
       throw new CommandError(
         leader === null
@@ -327,6 +338,18 @@ export class MemberChanges {
     hideProgress();
     this.#session.print(text);
   }
+}
+
+/** Returns why these voters would have no quorum for writes, with the remedy, or null. */
+function findDanger({ members, voters: present }: ClusterView, voters: readonly number[]): string | null {
+  const missing = members.filter((member) => voters.includes(member.id) && !countsForWrites(member));
+  const unreachable = missing.filter(({ obstacle }) => obstacle === 'unreachable');
+  if (2 * unreachable.length >= voters.length)
+    return `a quorum of the remaining voters needs ${listNodes(unreachable)}, which can't be reached; start or replace each unreachable voter first`;
+  const counts = (id: number) => members.some((member) => member.id === id && countsForWrites(member));
+  // If too many disks are full already, their voters must be replaceable one by one.
+  if (spareAmong([voters], counts) >= Math.min(0, spareAmong([present], counts))) return null;
+  return `too few of the remaining voters could store writes: ${describeObstacles(missing)}; run metadctl check health, and fix that first`;
 }
 
 /** Whether the queried node follows a leader whose status it may not read. */

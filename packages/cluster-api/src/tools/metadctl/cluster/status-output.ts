@@ -8,6 +8,7 @@ import {
   type Member,
 } from '../../shared/cluster-view.ts';
 import { ageOf, COMPARISON_LEVEL, lastComparisonOf, summarizeComparison } from '../../shared/comparisons.ts';
+import { findPassedOver } from '../../shared/health.ts';
 import {
   chooseRows,
   describeMissingStatus,
@@ -82,6 +83,7 @@ function tableOf(
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
   const slow = members.filter((member) => slownessOf(member) !== null);
+  const passedOver = findPassedOver(view).map(({ fault }) => fault);
   const isOutranked = findPreferredVoter(members, view.leader) !== undefined;
   const backup = lastBackupOf(view);
   return [
@@ -92,7 +94,8 @@ function tableOf(
     ...(slow.length > 0
       ? [`requests that depend on ${listNodes(slow)} are delayed; metadctl check health shows what to do`]
       : []),
-    ...(isOutranked
+    ...passedOver,
+    ...(isOutranked && passedOver.length === 0
       ? [
           'a voter with a higher priority will become the leader after it has been healthy for 10 s; if that voter has failed repeatedly, it must stay healthy for up to 8 minutes',
         ]

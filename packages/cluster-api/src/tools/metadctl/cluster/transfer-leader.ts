@@ -20,7 +20,7 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
     .argument(
       '[id]',
       'ID of the node that should become the leader. ' +
-        'Default: the voter with the most complete Raft log, avoiding slow nodes if possible',
+        'Default: the best voter that is up to date and reaches all members',
       flagParser(SETTINGS.shape.id),
     )
     .action((id: number | undefined, _: unknown, command: Command) =>

@@ -2,7 +2,14 @@ import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { type ClusterView, hasCaughtUp, isStuck, listNodes, spareVoters } from '../../shared/cluster-view.ts';
+import {
+  type ClusterView,
+  countsForWrites,
+  hasCaughtUp,
+  isStuck,
+  listNodes,
+  spareVoters,
+} from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
 import { rethrowWith, withFlags } from '../bootstrap/advice.ts';
 import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
@@ -236,7 +243,7 @@ export class KnownCluster {
     const isNeeded = (view: ClusterView) =>
       view.voters.length > 1 &&
       view.voters.includes(id) &&
-      spareVoters(view, (one) => one.id !== id && isHealthy(view, one.id)) < 0;
+      spareVoters(view, (one) => one.id !== id && countsForWrites(one) && isHealthy(view, one.id)) < 0;
     const needed = `node ${id} is needed for the quorum`;
     const giveUp = (obstacle: string) =>
       obstacle === needed

@@ -39,6 +39,7 @@ async function listed(Ok: unknown, token: string | null = null) {
     {
       node: { id: nodeId(1), state: { caughtUp: true }, status } as never,
       transport: { linkedPeer: () => ({ levels: { known: 1 } }) as never },
+      pings: { ping: () => undefined, hasResponded: () => false },
       clusterToken: { value: token },
       security: { waysToConnect: () => [null] },
       learners: {} as never,

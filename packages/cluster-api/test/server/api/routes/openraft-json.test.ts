@@ -16,6 +16,7 @@ import { loadConfig } from '../../../../src/server/config/load-config.ts';
 import { problemOf } from '../../../../src/server/node/calls/problem.ts';
 import { QuorumContact } from '../../../../src/server/node/consensus/members.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
+import { policyOf } from '../../../support/transfer-policy.ts';
 
 const logId = { term: term(3), leader: nodeId(1), index: logIndex(9) };
 const membership = {
@@ -172,6 +173,7 @@ describe('metrics', () => {
           syncProbe: { fault: null },
           delayMeter: { delays: { disk: 0, network: 0, process: 0 } },
           slownessWatch: { slowness: null, roundTripsMs: () => ({}) },
+          ...policyOf({ id: 1, state: own } as never),
           strays: { list: () => [] },
           learners: { describe: () => ({}), links: { refused: { list: () => [] } } as never },
           now: () => null,

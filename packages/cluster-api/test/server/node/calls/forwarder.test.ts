@@ -14,6 +14,7 @@ import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 import { type Member, NodeCluster, type NodeClusterOptions } from '../../../support/node-cluster.ts';
+import { policyOf } from '../../../support/transfer-policy.ts';
 import { withoutLearners } from '../../../support/without-learners.ts';
 
 const BROKEN: CallOutcome = { type: 'unknown', message: 'the link broke' };
@@ -53,6 +54,7 @@ function callsOf({ node, store }: Member): LeaderCalls {
     now: Date.now,
     identifyTimeoutMs: 100,
     membershipPatienceTicks: 50,
+    ...policyOf(node),
     ...withoutLearners(node),
   });
 }

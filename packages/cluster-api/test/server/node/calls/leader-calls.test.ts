@@ -7,6 +7,7 @@ import type { IdentifyOutcome } from '../../../../src/server/peers/transport.ts'
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 import { type Member, NodeCluster } from '../../../support/node-cluster.ts';
+import { policyOf } from '../../../support/transfer-policy.ts';
 import { withoutLearners } from '../../../support/without-learners.ts';
 
 let cluster: NodeCluster;
@@ -68,6 +69,7 @@ function calls(on: Member, more: Partial<LeaderCallsOptions> = {}): LeaderCalls 
     now: () => now,
     identifyTimeoutMs: 100,
     membershipPatienceTicks: 50,
+    ...policyOf(on.node),
     ...withoutLearners(on.node),
     ...more,
   });
@@ -326,6 +328,15 @@ describe('a change of voters', () => {
   ])('to %j is refused: %s', async (voters, type) => {
     const outcome = await execute({ type: 'changeMembership', voters: voters.map(nodeId) });
     expect(outcome).toMatchObject({ type: 'refused', error: { type } });
+  });
+});
+
+test('the error for a new node at the manage port points to the cluster port', async () => {
+  expect(await execute({ type: 'addLearner', node: nodeId(9), addr: '127.0.0.1:9611' })).toMatchObject({
+    error: {
+      type: 'unreachable',
+      message: expect.stringMatching(/usually a manage port: .*--listen_cluster/),
+    },
   });
 });
 

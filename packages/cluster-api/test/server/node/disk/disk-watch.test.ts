@@ -56,7 +56,7 @@ beforeEach(() => {
     },
     disks,
     send: (writableBytes) => sent.push(writableBytes),
-    followsLog: (peer) => peer !== needsSnapshot,
+    mayTakeOver: (peer) => peer !== needsSnapshot,
     handOver: async (to) => successors.push(to),
     onFault: (error) => {
       throw error;

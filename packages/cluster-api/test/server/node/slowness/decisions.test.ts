@@ -38,6 +38,7 @@ const SLOW_LEADER: LeaderSituation = {
   own: voter(1, 200, { isSlow: true }),
   slowChecks: 7,
   voters: [voter(2, 9), voter(3, 2)],
+  policy: { accepts: () => true, setbacksOf: () => 0 },
 };
 
 test.for([
@@ -76,6 +77,12 @@ test('the cause is the delay that differs most, and a usual distance is not a fa
 test.for<[string, Partial<LeaderSituation>, number | undefined]>([
   ['chooses the fastest voter', {}, 3],
   ['skips a voter that cannot lead', { voters: [voter(2, 9), voter(3, 2, { canLead: false })] }, 2],
+  [
+    'skips a voter that the policy refuses',
+    { policy: { accepts: (id) => id !== 3, setbacksOf: () => 0 } },
+    2,
+  ],
+  ['avoids a voter that has failed', { policy: { accepts: () => true, setbacksOf: (id) => id - 2 } }, 2],
   ['stays if the voter has only just recovered', { voters: [voter(2, 2, { isSlow: true })] }, undefined],
   ['stays if the voter is not much faster', { voters: [voter(2, 60)] }, undefined],
   ['stays until its slowness is confirmed', { own: voter(1, 200) }, undefined],

@@ -5,6 +5,7 @@ import { Solo } from '../../../../../raft-core/test/support/solo.ts';
 import { DelayMeter } from '../../../../src/server/node/slowness/delay-meter.ts';
 import { SlownessWatch } from '../../../../src/server/node/slowness/slowness-watch.ts';
 import { SYSTEM_RUNTIME as runtime } from '../../../../src/server/process/runtime.ts';
+import { policyOf } from '../../../support/transfer-policy.ts';
 
 /** Node 1 leads, node 2 reports that it is slow, and node 3 is healthy. */
 function setUp(avoidsSlowLeader: boolean) {
@@ -14,10 +15,12 @@ function setUp(avoidsSlowLeader: boolean) {
   solo.leadAndCommit();
   const [slowNodes, transferLeadership] = [vi.fn(), vi.fn(async () => 'transferred')];
   const metric = { set: vi.fn(), inc: vi.fn() };
-  const state = { role: 'leader', caughtUp: true };
+  const state = { role: 'leader', caughtUp: true, damage: null };
+  const node = { id: 1, state, status: () => solo.status, peerEvents: { slowNodes }, transferLeadership };
   const watch = new SlownessWatch({
     runtime,
-    node: { id: 1, state, status: () => solo.status, peerEvents: { slowNodes }, transferLeadership } as never,
+    node: node as never,
+    ...policyOf(node as never),
     meter: new DelayMeter(runtime),
     ping: vi.fn(),
     isDiskShort: () => false,

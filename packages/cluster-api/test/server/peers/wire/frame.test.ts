@@ -13,6 +13,7 @@ import {
   FRAME_HEADER_BYTES,
   type PeerFrame,
 } from '../../../../src/server/peers/wire/frame.ts';
+import { frameForProtocol } from '../../../../src/server/peers/wire/older-protocols.ts';
 import { PEER_PROTOCOL_VERSION } from '../../../../src/server/peers/wire/protocol.ts';
 import type { SnapshotFrame } from '../../../../src/server/peers/wire/snapshot-frame.ts';
 import {
@@ -358,3 +359,32 @@ const SAMPLES: readonly PeerFrame[] = [
   { type: 'pong', sentAt: 70_000, time: 1_700_000_000_000 },
   ...Object.values(SNAPSHOT_FRAMES).map((frame) => ({ type: 'snapshot', frame }) as const),
 ];
+
+test("a voter's condition is sent only from protocol 5 on, and lists a limited number of members", () => {
+  const speed = {
+    delays: { disk: 3, network: 4, process: 5 },
+    isSlow: true,
+    canLead: false,
+    priority: 6,
+    isRateLimited: true,
+  };
+  const pongWith = (missed: number): PeerFrame => ({
+    type: 'pong',
+    sentAt: 1,
+    time: 2,
+    speed: {
+      ...speed,
+      condition: {
+        hasFullDisk: true,
+        hasBrokenDisk: false,
+        isDamaged: true,
+        missed: Array(missed).fill(7),
+        faultTolerance: null,
+      },
+    },
+  });
+  expect(decodeFrame(encodeFrame(pongWith(64)).subarray(4))).toEqual(pongWith(64));
+  expect(() => decodeFrame(encodeFrame(pongWith(65)).subarray(4))).toThrow('too many members');
+  expect(frameForProtocol(pongWith(1), 5)).toEqual(pongWith(1));
+  expect(frameForProtocol(pongWith(1), 4)).toEqual({ ...pongWith(1), speed });
+});

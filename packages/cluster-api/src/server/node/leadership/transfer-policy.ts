@@ -1,0 +1,232 @@
+import type { NodeId, RaftStatus } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { describeObstacle } from '../../../common/quorum/write-quorum.ts';
+import type { Runtime } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+import type { VoterConditions } from './voter-conditions.ts';
+
+export interface TransferPolicyOptions {
+  readonly runtime: Pick<Runtime, 'now'>;
+  readonly node: Pick<Node, 'id' | 'state' | 'status' | 'transferLeadership'>;
+  readonly conditions: Pick<VoterConditions, 'obstacleOf' | 'isDamaged' | 'misses'>;
+  readonly logger: Logger;
+}
+
+/** `named`: an operator has specified the target. `requested`: an operator has left the choice to the leader. */
+export type TransferReason = 'priority' | 'slowness' | 'fullDisk' | 'requested' | 'named' | 'shutdown';
+
+/** The objections to a target, the most serious one first. */
+const CAUSES = ['unable', 'behind', 'fullDisk', 'cutsOff', 'failed', 'cutsOffInvited', 'unstable'] as const;
+type Cause = (typeof CAUSES)[number];
+
+interface Objection {
+  readonly cause: Cause;
+  readonly text: string;
+}
+
+/**
+ * The most serious objection that each kind of transfer accepts if there is no better target. Invited learners are
+ * untrusted, so they cannot keep the leadership on a node that has a fault.
+ */
+const TOLERATED: Readonly<Record<TransferReason, Cause | null>> = {
+  priority: null,
+  slowness: 'cutsOffInvited',
+  fullDisk: 'cutsOffInvited',
+  requested: 'failed',
+  named: 'cutsOff',
+  shutdown: 'behind',
+};
+
+/** The backoff after a voter's first setback. It doubles with each further setback. */
+const FIRST_BACKOFF_MS = 10_000;
+/** The longest backoff. A leadership that ends sooner than this is a setback. */
+const MAX_BACKOFF_MS = 8 * 60_000;
+const FORGET_AFTER_MS = 2 * MAX_BACKOFF_MS;
+
+/** The failed transfers to a voter, and its short-lived leaderships. */
+interface Setbacks {
+  readonly count: number;
+  readonly lastAt: number;
+  readonly cause: 'failed' | 'unstable';
+}
+
+/** What the pongs say about a voter, or this node's own figures. */
+export interface Preference {
+  readonly priority: number;
+  /** Whether the voter is slow, or a healthy voter has a higher priority. */
+  readonly isAvoided: boolean;
+}
+
+/** Decides which voters may get the leadership, whatever the reason of the transfer is. */
+export class TransferPolicy {
+  readonly #options: TransferPolicyOptions;
+  readonly #setbacks = new Map<NodeId, Setbacks>();
+  /** The last logged objection to each voter. */
+  readonly #logged = new Map<NodeId, string>();
+  #preferences: ReadonlyMap<NodeId, Preference> = new Map();
+  #leadership: { readonly leader: NodeId; readonly since: number } | null = null;
+
+  constructor(options: TransferPolicyOptions) {
+    this.#options = options;
+  }
+
+  /** Called regularly on every node, because any voter may be the next leader. */
+  observe(leader: NodeId | null, preferences: ReadonlyMap<NodeId, Preference>): void {
+    const now = this.#options.runtime.now();
+    this.#preferences = preferences;
+    for (const [voter, { lastAt }] of this.#setbacks)
+      if (now - lastAt >= FORGET_AFTER_MS) this.#setbacks.delete(voter);
+    const last = this.#leadership;
+    if (leader === null || leader === last?.leader) return;
+    this.#leadership = { leader, since: now };
+    this.#logged.clear();
+    // It is no setback to make way for a voter with a higher priority.
+    if (last && now - last.since < MAX_BACKOFF_MS && !this.#outranks(leader, last.leader))
+      this.#noteSetback(last.leader, 'unstable');
+  }
+
+  /** On the leader: returns why a transfer for this reason must skip the voter, or null. */
+  findRefusal(voter: NodeId, reason: TransferReason): string | null {
+    const objection = this.#findObjection(voter, this.#options.node.status());
+    if (objection === null) return null;
+    const tolerated = TOLERATED[reason];
+    return tolerated !== null && gravityOf(objection.cause) <= gravityOf(tolerated) ? null : objection.text;
+  }
+
+  /** Like `findRefusal`, but logs each new refusal. */
+  accepts(voter: NodeId, reason: TransferReason): boolean {
+    const refusal = this.findRefusal(voter, reason);
+    if (refusal === null) return true;
+    if (this.#logged.get(voter) !== refusal)
+      this.#options.logger.info(`not transferring the leadership to node ${voter}, because ${refusal}`);
+    this.#logged.set(voter, refusal);
+    return false;
+  }
+
+  /** On the leader: returns the other voters, the best target first. */
+  ranking(): NodeId[] {
+    const status = this.#options.node.status();
+    const matched = (voter: NodeId) => status.peers.get(voter)?.matched ?? 0;
+    const drawbacks = this.#drawbacks(status);
+    const drawback = (voter: NodeId) => drawbacks.get(voter) ?? 0;
+    return [...drawbacks.keys()].sort(
+      (a, b) =>
+        drawback(a) - drawback(b) || this.setbacksOf(a) - this.setbacksOf(b) || matched(b) - matched(a),
+    );
+  }
+
+  /** On the leader: returns the voters that have a larger drawback than the best target. */
+  inferiorTargets(): NodeId[] {
+    const drawbacks = this.#drawbacks(this.#options.node.status());
+    const least = Math.min(...drawbacks.values());
+    return [...drawbacks].filter(([, drawback]) => drawback > least).map(([voter]) => voter);
+  }
+
+  setbacksOf(voter: NodeId): number {
+    return this.#setbacks.get(voter)?.count ?? 0;
+  }
+
+  /** On the leader: the voters that do not get the leadership despite a higher priority, for a lasting reason. */
+  passedOver(status: RaftStatus): Record<string, 'cutsOff' | 'unstable'> {
+    const preferred = [...this.#preferences.keys()].filter((voter) => this.#outranks(voter, status.id));
+    return Object.fromEntries(
+      (status.role === 'leader' ? preferred : []).flatMap((voter): [NodeId, 'cutsOff' | 'unstable'][] => {
+        const cause = this.#findObjection(voter, status)?.cause;
+        if (cause === 'cutsOff' || cause === 'cutsOffInvited') return [[voter, 'cutsOff']];
+        const isBackingOff = cause === 'failed' || cause === 'unstable';
+        return isBackingOff && this.setbacksOf(voter) > 1 ? [[voter, 'unstable']] : [];
+      }),
+    );
+  }
+
+  /** Starts the transfer synchronously, and backs off from the target if the transfer fails. */
+  async transfer(to: NodeId): ReturnType<Node['transferLeadership']> {
+    const { node, logger } = this.#options;
+    const objection = node.state.leader === node.id ? this.#findObjection(to, node.status()) : null;
+    if (objection?.cause === 'cutsOff')
+      logger.warn(`transferring the leadership to node ${to}, although ${objection.text}`);
+    const outcome = await node.transferLeadership(to);
+    if (outcome !== 'timedOut') return outcome;
+    const backoffMs = backoffOf(this.#noteSetback(to, 'failed'));
+    logger.warn(
+      `node ${to} did not take over the leadership in time, so transfers will avoid it for ${backoffMs / 1000} s`,
+    );
+    return outcome;
+  }
+
+  /** Transfers the leadership before this node stops, if it is the leader. Tries at most two voters. */
+  async leave(): Promise<void> {
+    const { node } = this.#options;
+    if (node.state.leader !== node.id) return;
+    const choose = () => this.ranking().find((voter) => this.accepts(voter, 'shutdown'));
+    const first = choose();
+    // A new leader knows nothing about the voters yet, so Raft has to guess.
+    await (first === undefined ? node.transferLeadership(null) : this.transfer(first));
+    const second = node.state.leader === node.id ? choose() : undefined;
+    if (second !== undefined && second !== first) await this.transfer(second);
+  }
+
+  /** Rates each other voter. Slowness or a lower priority is worse than a short-lived leadership, but not than other objections. */
+  #drawbacks(status: RaftStatus): Map<NodeId, number> {
+    const others = (status.membership.membership.configs.at(-1) ?? []).filter((id) => id !== status.id);
+    const drawbackOf = (voter: NodeId) =>
+      Math.max(gravityOf(this.#findObjection(voter, status)?.cause), gravityOf('unstable')) +
+      (this.#preferences.get(voter)?.isAvoided ? 0.5 : 0);
+    return new Map(others.map((voter) => [voter, drawbackOf(voter)]));
+  }
+
+  /** Returns the most serious objection. */
+  #findObjection(voter: NodeId, status: RaftStatus): Objection | null {
+    const { conditions, runtime } = this.#options;
+    const obstacle = conditions.obstacleOf(voter, status);
+    if (conditions.isDamaged(voter)) return { cause: 'unable', text: `node ${voter} has a damaged state` };
+    // If the leader's disk is full too, the target is no worse.
+    if (
+      obstacle !== null &&
+      !(obstacle === 'fullDisk' && conditions.obstacleOf(status.id, status) === obstacle)
+    ) {
+      const cause = obstacle === 'behind' || obstacle === 'fullDisk' ? obstacle : 'unable';
+      return { cause, text: describeObstacle(voter, obstacle) };
+    }
+    const cutOff = [...status.membership.membership.nodes].filter(
+      ([id]) => id !== status.id && status.peers.get(id)?.recentlyActive && conditions.misses(voter, id),
+    );
+    const cutting = (cause: Cause, member: NodeId) => ({
+      cause,
+      text: `node ${voter} has no contact with node ${member}, which would be cut off`,
+    });
+    const trusted = cutOff.find(([, { invitation }]) => invitation === undefined);
+    if (trusted !== undefined) return cutting('cutsOff', trusted[0]);
+    const setbacks = this.#setbacks.get(voter);
+    const isBackingOff = setbacks !== undefined && runtime.now() - setbacks.lastAt < backoffOf(setbacks);
+    if (cutOff[0] !== undefined && !(isBackingOff && setbacks.cause === 'failed'))
+      return cutting('cutsOffInvited', cutOff[0][0]);
+    if (!isBackingOff) return null;
+    const event = setbacks.cause === 'failed' ? 'failed to take over' : 'lost the leadership early';
+    return {
+      cause: setbacks.cause,
+      text: `node ${voter} has ${event}, and must wait for ${backoffOf(setbacks) / 1000} s`,
+    };
+  }
+
+  #outranks(voter: NodeId, other: NodeId): boolean {
+    // A voter without a report has failed, so it has not made way for any other voter.
+    const priority = this.#preferences.get(other)?.priority ?? Number.POSITIVE_INFINITY;
+    return (this.#preferences.get(voter)?.priority ?? 0) > priority;
+  }
+
+  #noteSetback(voter: NodeId, cause: Setbacks['cause']): Setbacks {
+    const setbacks = { count: this.setbacksOf(voter) + 1, lastAt: this.#options.runtime.now(), cause };
+    this.#setbacks.set(voter, setbacks);
+    return setbacks;
+  }
+}
+
+/** 0 without an objection. */
+function gravityOf(cause: Cause | undefined): number {
+  return cause === undefined ? 0 : CAUSES.length - CAUSES.indexOf(cause);
+}
+
+function backoffOf({ count }: Setbacks): number {
+  return Math.min(FIRST_BACKOFF_MS * 2 ** (count - 1), MAX_BACKOFF_MS);
+}
