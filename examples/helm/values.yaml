@@ -27,7 +27,7 @@ guests:
 voters:
   # A change adds or removes no member: see docs/operations/kubernetes.md.
   count: 3
-  # Voters spread over at least this many machines, or stay Pending. Without it, each has its own. Set 1 for a trial on one machine.
+  # A machine runs at most count / minMachines voters, rounded up. Without it, each has its own. Set 1 for a trial on one machine.
   minMachines: null
   # The name of a Secret with ca.crt, cluster-token, manage-token, and node-N.crt and node-N.key for each voter.
   secret: metad-voters

@@ -8,7 +8,7 @@ import { commandsIn } from './document.ts';
 import { Cluster, PROGRAMS, prepareFolder } from './kubernetes/cluster.ts';
 import { machineSettings } from './kubernetes/isolation.ts';
 import { GATEWAY, LAST_ADDRESS_FILE, NODE } from './kubernetes/node.ts';
-import { ADD_UNUSED_VOLUMES, addMachine } from './kubernetes/objects.ts';
+import { addMachine, addUnusedVolumes } from './kubernetes/objects.ts';
 import { needs } from './needs.ts';
 import { RELAY_URL } from './relay.ts';
 import { ROOT } from './shell.ts';
@@ -116,7 +116,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     const removePods = `${kubectl} delete pods --force --wait=false`;
     await run(`${['a', 'b', 'c', 'control'].map(addMachine).join('')}
       kubectl taint node control node-role.kubernetes.io/control-plane:NoSchedule
-      ${ADD_UNUSED_VOLUMES}
+      ${addUnusedVolumes(3)}
       ${helm}`);
     await until(placed, 'a b c');
     // A controller that does not run here adds this taint to a cordoned node.

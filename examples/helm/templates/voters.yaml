@@ -26,12 +26,18 @@ spec:
     spec:
       {{- include "metad.pod" (dict "root" . "role" $voters) | nindent 6 }}
       topologySpreadConstraints:
+        # While there are fewer machines than minDomains, the skew is the number of voters on a machine. So this is a fixed
+        # limit for each machine, which a drained or lost machine does not change.
         - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
+          maxSkew: {{ divf $voters.count ($voters.minMachines | default $voters.count) | ceil | int }}
+          minDomains: {{ $voters.count }}
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
-          # A drained or lost machine no longer counts. Without a minimum, its voter would join another one, and stay there.
-          minDomains: {{ $voters.minMachines | default $voters.count }}
+          labelSelector:
+            matchLabels: {{- include "metad.voterLabels" . | nindent 14 }}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "metad.voterLabels" . | nindent 14 }}
         - topologyKey: topology.kubernetes.io/zone

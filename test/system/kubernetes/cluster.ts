@@ -30,7 +30,7 @@ const CONTROLLERS = [
   ...['horizontalpodautoscaling', 'serviceaccount', 'persistentvolume-binder', 'pvc-protection'],
 ];
 
-const CONTROL_PLANE = `
+export const CONTROL_PLANE = `
   etcd --data-dir etcd &> logs/etcd &
   openssl genrsa -out accounts.key 2048
   echo ${TOKEN},admin,admin,system:masters > tokens.csv

@@ -27,12 +27,11 @@ function volume(name: string, spec: object): object {
   };
 }
 
-/** Adds three volumes of the class `anywhere`, for pods on the machines of `addMachine`. */
-export const ADD_UNUSED_VOLUMES = create(
-  ...[1, 2, 3].map((n) =>
-    volume(`anywhere-${n}`, { storageClassName: 'anywhere', hostPath: { path: '/none' } }),
-  ),
-);
+/** Adds volumes of the class `anywhere`, for pods on the machines of `addMachine`. */
+export function addUnusedVolumes(count: number): string {
+  const spec = { storageClassName: 'anywhere', hostPath: { path: '/none' } };
+  return create(...Array.from({ length: count }, (_, n) => volume(`anywhere-${n}`, spec)));
+}
 
 const LOCAL_VOLUMES = Array.from({ length: 8 }, (_, i) => `local-${i}`);
 const ON_THE_NODE = { key: 'kubernetes.io/hostname', operator: 'In', values: [NODE] };
