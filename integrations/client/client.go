@@ -48,6 +48,8 @@ type Client struct {
 	firstNode int
 	transport *http.Transport
 	session   atomic.Pointer[session]
+	// If true, any request may open the connection that the next token is sent on.
+	hasSentToken atomic.Bool
 }
 
 // New checks the options. It sends no request.
@@ -125,7 +127,10 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	defer cancel()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	if node.Scheme == "http" && (r.header.Get("Authorization") != "" || r.header.Get(tokenHeader) != "") {
+	if r.header.Get("Authorization") != "" || r.header.Get(tokenHeader) != "" {
+		c.hasSentToken.Store(true)
+	}
+	if node.Scheme == "http" && c.hasSentToken.Load() {
 		ctx = lookup.NeedFreshAddress(ctx)
 	}
 	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())

@@ -122,6 +122,7 @@ describe('nodes with disks filled by another program', skipFor(missing), () => {
   });
 
   test('do not count toward the quorum', async () => {
+    for (const disk of disks.values()) disk.resize('96m');
     const status = async () => (await metadctl('status', ...cluster.endpoints(1))).output;
     await waitUntil(async () => (await status()).includes('can lose 1 more voter'), 'a spare voter');
     disks.get(3)?.fill();

@@ -33,11 +33,19 @@ export function createTransport({ tls }: TransportOptions): Transport {
   const keepAliveOptions = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
   const httpAgent = new http.Agent(keepAliveOptions);
   const httpsAgent = new https.Agent({ ...keepAliveOptions, ...tls });
+  // Any later request may open the connection that the next token is sent on.
+  let hasSentToken = false;
   return {
     exchange(node, outgoing, options) {
       // One signal may abort any number of calls. Node.js would warn of a leak at the eleventh.
       setMaxListeners(Number.MAX_SAFE_INTEGER, ...options.signals);
-      return exchange(node.protocol === 'https:' ? httpsAgent : httpAgent, node, outgoing, options);
+      hasSentToken ||= 'authorization' in outgoing.headers || 'x-metad-token' in outgoing.headers;
+      const isSecure = node.protocol === 'https:';
+      const lookup = lookupOptions({
+        timeoutMs: LOOKUP_TIMEOUT_MS,
+        needsFreshAddress: hasSentToken && !isSecure,
+      });
+      return exchange({ agent: isSecure ? httpsAgent : httpAgent, ...lookup }, node, outgoing, options);
     },
     close() {
       httpAgent.destroy();
@@ -55,7 +63,7 @@ export function randomKey(): string {
 }
 
 function exchange(
-  agent: http.Agent,
+  connection: http.RequestOptions,
   node: URL,
   outgoing: Outgoing,
   options: ExchangeOptions,
@@ -63,7 +71,7 @@ function exchange(
   const { limits, signals } = options;
   const aborted = signals.find((signal) => signal.aborted);
   if (aborted !== undefined) return Promise.reject(aborted.reason);
-  const request = open(agent, node, outgoing);
+  const request = open(connection, node, outgoing);
   const ended = new AbortController();
   const startedMs = performance.now();
   let isConnected = false;
@@ -135,12 +143,13 @@ function exchange(
   });
 }
 
-function open(agent: http.Agent, node: URL, { method, target, headers, body }: Outgoing): http.ClientRequest {
+function open(
+  connection: http.RequestOptions,
+  node: URL,
+  { method, target, headers, body }: Outgoing,
+): http.ClientRequest {
   const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
-  const needsFreshAddress =
-    node.protocol !== 'https:' && ('authorization' in headers || 'x-metad-token' in headers);
-  const lookup = lookupOptions({ timeoutMs: LOOKUP_TIMEOUT_MS, needsFreshAddress });
-  const options = { ...lookup, agent, method, path: target, headers: { ...headers, ...length } };
+  const options = { ...connection, method, path: target, headers: { ...headers, ...length } };
   return node.protocol === 'https:' ? https.request(node, options) : http.request(node, options);
 }
 

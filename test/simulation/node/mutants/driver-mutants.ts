@@ -99,7 +99,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: '() => resume(() => this.#finish(this.#turn ?? turn)),',
       },
     ],
-    seed: 413,
+    seed: 51,
   },
   {
     name: 'snapshot-within-turn',
@@ -148,7 +148,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
     story: 'A step that has found the disk full waits for ever.',
     file: 'consensus/node.ts',
     edits: [{ from: 'this.#driver.retry();', to: '' }],
-    seed: 5,
+    seed: 3,
   },
   {
     name: 'one-full-disk-stops-writes',

@@ -52,7 +52,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
     edits: [
       { from: 'isDefinite = holdsForAllCopies(answer);', to: "isDefinite = answer.type !== 'unknown';" },
     ],
-    seed: 4,
+    seed: 3,
   },
   {
     name: 'resent-before-new-term-applied',
@@ -65,7 +65,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
           if (write.isOpen()) answer = await send();`,
       },
     ],
-    seed: 4,
+    seed: 6,
   },
   {
     name: 'resent-after-snapshot',

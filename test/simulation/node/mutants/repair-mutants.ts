@@ -61,7 +61,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
           });`,
       },
     ],
-    seed: 44,
+    seed: 50,
   },
   {
     name: 'suspended-node-serves',
@@ -82,7 +82,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'A node that leads only to hand over its log acts on the rows of its placeholder.',
     file: 'consensus/node.ts',
     edits: [{ from: "this.#storage.isSuspended && position.role === 'leader'", to: 'false' }],
-    seed: 45,
+    seed: 24,
   },
   {
     name: 'drift-ignored',

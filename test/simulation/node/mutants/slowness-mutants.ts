@@ -16,7 +16,7 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'A node starts the next election while its disk still syncs the vote of the last one.',
     file: `${CORE}/follower.ts`,
     edits: [{ from: 'if (isSyncingVote(state)) return;', to: '' }],
-    seed: 10,
+    seed: 6,
   },
   {
     name: 'rivals-depose-winner',
@@ -30,7 +30,7 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'Heartbeats and their responses wait for each sync, so no leader lasts.',
     file: 'consensus/node.ts',
     edits: [{ from: 'this.#driver.sendDuringSync();', to: '' }],
-    seed: 7,
+    seed: 5,
   },
   {
     name: 'heartbeats-behind-bulk',
@@ -44,14 +44,14 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'A slow leader never transfers the leadership.',
     file: 'slowness/slowness-watch.ts',
     edits: [{ from: 'if (decision === null) return;', to: 'return;' }],
-    seed: 5,
+    seed: 3,
   },
   {
     name: 'slow-node-campaigns-first',
     story: 'A slow voter starts an election as early as the healthy ones.',
     file: 'consensus/peer-events.ts',
     edits: [{ from: 'this.#raft.reportSlowNodes(nodes);', to: '' }],
-    seed: 5,
+    seed: 14,
   },
   {
     name: 'distance-overrides-priority',

@@ -53,8 +53,9 @@ interface Setbacks {
 /** What the pongs say about a voter, or this node's own figures. */
 export interface Preference {
   readonly priority: number;
-  /** Whether the voter is slow, or a healthy voter has a higher priority. */
-  readonly isAvoided: boolean;
+  readonly isSlow: boolean;
+  /** Whether a healthy voter has a higher priority. */
+  readonly isOutranked: boolean;
 }
 
 /** Decides which voters may get the leadership, whatever the reason of the transfer is. */
@@ -111,7 +112,7 @@ export class TransferPolicy {
     const drawback = (voter: NodeId) => drawbacks.get(voter) ?? 0;
     return [...drawbacks.keys()].sort(
       (a, b) =>
-        drawback(a) - drawback(b) || this.setbacksOf(a) - this.setbacksOf(b) || matched(b) - matched(a),
+        drawback(a) - drawback(b) || matched(b) - matched(a) || this.setbacksOf(a) - this.setbacksOf(b),
     );
   }
 
@@ -166,12 +167,14 @@ export class TransferPolicy {
     if (second !== undefined && second !== first) await this.transfer(second);
   }
 
-  /** Rates each other voter. Slowness or a lower priority is worse than a short-lived leadership, but not than other objections. */
+  /** Rates each other voter: a lower priority is better than a short-lived leadership, and that is better than slowness. */
   #drawbacks(status: RaftStatus): Map<NodeId, number> {
     const others = (status.membership.membership.configs.at(-1) ?? []).filter((id) => id !== status.id);
-    const drawbackOf = (voter: NodeId) =>
-      Math.max(gravityOf(this.#findObjection(voter, status)?.cause), gravityOf('unstable')) +
-      (this.#preferences.get(voter)?.isAvoided ? 0.5 : 0);
+    const drawbackOf = (voter: NodeId) => {
+      const { isSlow, isOutranked } = this.#preferences.get(voter) ?? {};
+      const gravity = gravityOf(this.#findObjection(voter, status)?.cause);
+      return Math.max(gravity, isSlow ? gravityOf('unstable') + 0.5 : 0) + (isOutranked ? 0.25 : 0);
+    };
     return new Map(others.map((voter) => [voter, drawbackOf(voter)]));
   }
 

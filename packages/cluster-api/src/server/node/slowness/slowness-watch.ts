@@ -170,20 +170,19 @@ export class SlownessWatch implements SpeedHandlers {
     this.#lastLeader = status.leader ?? this.#lastLeader;
     // Even without the setting, a transfer that an operator or a shutdown starts should choose a healthy voter.
     const candidates = avoidsSlowLeader ? [...reports, { ...own, node: node.id }] : reports;
-    const avoided = new Set([...nodesToAvoid(candidates, this.#lastLeader), ...outrankedVoters(reports)]);
+    const slow = nodesToAvoid(candidates, this.#lastLeader);
+    const outranked = outrankedVoters(reports);
     const { transferPolicy } = this.#options;
-    const all = [...reports, { node: node.id, priority }];
-    transferPolicy.observe(
-      status.leader,
-      new Map(all.map((one) => [one.node, { priority: one.priority, isAvoided: avoided.has(one.node) }])),
+    const preferences = [...reports, { node: node.id, priority }].map(
+      ({ node: id, priority }) =>
+        [id, { priority, isSlow: slow.has(id), isOutranked: outranked.includes(id) }] as const,
     );
-    // Raft transfers the leadership by itself if the leader is removed or damaged. On a leader, the other nodes in this
-    // set only affect that choice, so priorities never delay an election.
+    transferPolicy.observe(status.leader, new Map(preferences));
+    // A removed or damaged leader hands over inside Raft, which avoids the other nodes in this set. They affect nothing
+    // else, so priorities never delay an election.
     const leads = node.state.role === 'leader';
-    const ownSlowness = avoided.has(node.id) ? [node.id] : [];
-    node.peerEvents.slowNodes(
-      leads ? new Set([...ownSlowness, ...transferPolicy.inferiorTargets()]) : avoided,
-    );
+    const avoided = leads ? transferPolicy.inferiorTargets() : [...slow];
+    node.peerEvents.slowNodes(new Set(slow.has(node.id) ? [node.id, ...avoided] : avoided));
     if (leads && status.transferTo === null) this.#considerTransfer(status, own, reports);
   }
 
