@@ -198,6 +198,16 @@ test('two promotions that have read the same voters both last', async () => {
   expect(await roles()).toEqual({ 4: 'voter', 5: 'voter' });
 });
 
+test('an earlier transfer-leader command does not override a later one', async () => {
+  const held = proxy.holdChanges(1);
+  const earlier = metadctl('transfer-leader', '2', '--endpoints', `127.0.0.1:${proxy.port}`);
+  const [transfer] = await held;
+  await change('/transfer-leader', 3);
+  expect(await transfer?.release()).toBe(412);
+  expect(await earlier).toMatchObject({ code: 1, output: expect.stringContaining('node 3 became the leader') });
+  expect(await cluster.leader()).toBe(3);
+});
+
 test('a demotion that another change overtakes is computed again', async () => {
   await change('/change-membership', [1, 2, 3, 4]);
   const held = proxy.holdChanges(1);

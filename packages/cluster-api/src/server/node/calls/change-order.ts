@@ -49,7 +49,9 @@ export class ChangeOrder {
     const own = { call };
     const findRefusal = (): CallError | null => {
       if (signal?.aborted) return ABANDONED;
-      if (!this.#waiting.has(own)) return call.basedOn ? { type: 'outdated' } : SUPERSEDED;
+      // A client computes an outdated change again. Repeating a transfer would instead override the later choice.
+      if (!this.#waiting.has(own))
+        return call.basedOn && call.type !== 'transferLeader' ? { type: 'outdated' } : SUPERSEDED;
       return this.#checkCondition(call);
     };
     const begin: PendingChange['begin'] = (action) => {

@@ -28,7 +28,14 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
         let last: number | null = null;
         await retryOutdated(async () => {
           const basedOn = await client.cluster.status({ signal });
-          last = basedOn.current_leader;
+          const { current_leader: leader } = basedOn;
+          if (last !== null && leader !== null && leader !== last) {
+            if (leader === (id ?? leader)) return;
+            throw new CommandError(
+              `node ${leader} became the leader while this command was running; run the command again if node ${id} should still lead`,
+            );
+          }
+          last = leader ?? last;
           await client.cluster.transferLeader(id ?? null, { signal, basedOn });
         }).catch((error: unknown) => {
           if (Object(error).kind !== 'unknownOutcome') throw error;
