@@ -204,7 +204,10 @@ test('an earlier transfer-leader command does not override a later one', async (
   const [transfer] = await held;
   await change('/transfer-leader', 3);
   expect(await transfer?.release()).toBe(412);
-  expect(await earlier).toMatchObject({ code: 1, output: expect.stringContaining('node 3 became the leader') });
+  expect(await earlier).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('node 3 became the leader'),
+  });
   expect(await cluster.leader()).toBe(3);
 });
 

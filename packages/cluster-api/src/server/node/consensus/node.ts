@@ -114,7 +114,9 @@ export class Node {
       lastStateTicks: options.lastStateTicks,
       // A directory of release 0.9.0 or earlier has no mark, but its state may end before this node was added.
       hasState: () =>
-        this.version > 0 && !options.mustCatchUp?.() && options.store.state.membership.membership.nodes.has(this.id),
+        this.version > 0 &&
+        !options.mustCatchUp?.() &&
+        options.store.state.membership.membership.nodes.has(this.id),
       logger: options.logger,
     });
     this.peerEvents = new PeerEvents(this.#loop, this.#raft, this.#state);

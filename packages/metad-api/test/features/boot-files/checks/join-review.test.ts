@@ -80,7 +80,9 @@ test('a script whose name is not ASCII sorts by the rest of its name, as in clou
   const head = 'Content-Type: multipart/mixed; boundary=b\nMIME-Version: 1.0\n\n';
   await must(`PUT ${BASE}`, having(`${head}${scripts.join('')}--b--`));
   await must(`PATCH ${HOST}`, { ...having('#!/bin/sh\nlater'), merge: true });
-  const parts = [...(await served()).matchAll(/filename="(.*)"\n.*\n\n#!.*\n(.*)/g)].map((one) => one.slice(1));
+  const parts = [...(await served()).matchAll(/filename="(.*)"\n.*\n\n#!.*\n(.*)/g)].map((one) =>
+    one.slice(1),
+  );
   expect(parts.sort().map(([, line]) => line)).toEqual(['script 1', 'script 0', 'later']);
 });
 

@@ -126,7 +126,10 @@ test('a running VM whose host has no served NIC is a problem, also without a req
   await cluster.manage('PUT', '/v1/hosts/web', { macs: [NIC, second] });
   await cluster.pass(MINUTE);
   expect(cluster.apps(2).gatewayStatus()?.[0]?.problems).toEqual([
-    { kind: 'unserved', message: 'does not serve running VMs with the MAC addresses or UUIDs of the hosts web' },
+    {
+      kind: 'unserved',
+      message: 'does not serve running VMs with the MAC addresses or UUIDs of the hosts web',
+    },
   ]);
   for (const [report, verdict] of [
     [{ unserved, vms: [guideVm(second)] }, 'up'],
