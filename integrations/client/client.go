@@ -15,6 +15,8 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"metad/integrations/internal/lookup"
 )
 
 const (
@@ -46,6 +48,8 @@ type Client struct {
 	firstNode int
 	transport *http.Transport
 	session   atomic.Pointer[session]
+	// If true, any request may open the connection that the next token is sent on.
+	hasSentToken atomic.Bool
 }
 
 // New checks the options. It sends no request.
@@ -62,9 +66,12 @@ func New(options Options) (*Client, error) {
 		}
 		nodes[i] = node
 	}
+	names := new(lookup.Names)
 	// A bare transport follows no redirect, and takes no proxy from the environment.
 	transport := &http.Transport{
-		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return names.Dial(ctx, &net.Dialer{Timeout: connectTimeout}, address)
+		},
 		TLSClientConfig:        options.TLS,
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: maxHeaderBytes,
@@ -120,6 +127,12 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	defer cancel()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
+	if r.header.Get("Authorization") != "" || r.header.Get(tokenHeader) != "" {
+		c.hasSentToken.Store(true)
+	}
+	if node.Scheme == "http" && c.hasSentToken.Load() {
+		ctx = lookup.NeedFreshAddress(ctx)
+	}
 	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())
 	target.RawQuery = r.query.Encode()
 	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), bytes.NewReader(r.body))

@@ -118,7 +118,7 @@ test.for(['1.0', '1.1'])(
 test('a transfer to a paused voter does not take effect when the voter resumes', async () => {
   const { current_term } = (await cluster.metrics(1)).Ok;
   cluster.pause(3);
-  expect(await cluster.post(1, '/transfer-leader', 3)).toMatchObject({ status: 504 });
+  expect(await cluster.post(1, '/transfer-leader', 3)).toMatchObject({ status: 409 });
   expect(await cluster.post(1, '/transfer-leader', 1)).toMatchObject({ status: 200 });
   cluster.resume(3);
   await settle();
@@ -196,6 +196,19 @@ test('two promotions that have read the same voters both last', async () => {
   await second?.release();
   expect(await ran).toMatchObject([{ code: 0 }, { code: 0 }]);
   expect(await roles()).toEqual({ 4: 'voter', 5: 'voter' });
+});
+
+test('an earlier transfer-leader command does not override a later one', async () => {
+  const held = proxy.holdChanges(1);
+  const earlier = metadctl('transfer-leader', '2', '--endpoints', `127.0.0.1:${proxy.port}`);
+  const [transfer] = await held;
+  await change('/transfer-leader', 3);
+  expect(await transfer?.release()).toBe(412);
+  expect(await earlier).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('node 3 became the leader'),
+  });
+  expect(await cluster.leader()).toBe(3);
 });
 
 test('a demotion that another change overtakes is computed again', async () => {
