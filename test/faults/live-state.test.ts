@@ -158,6 +158,11 @@ test('a leader whose state is locked hands over, says why, and catches up afterw
     /falls behind: another process holds the write lock of \S+state\.db/,
   );
 
+  await waitUntil(async () => {
+    const { output } = await metadctl('transfer-leader', `${locked}`, ...cluster.endpoints(other));
+    return output.includes('damaged or locked state');
+  }, 'a refused transfer');
+
   // The quorum needs the locked node from now on.
   await cluster.kill9((other % 3) + 1);
   await waitUntil(() => cluster.write(other, 'second', 'with its vote').then(() => true), 'a write');

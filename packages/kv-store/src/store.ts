@@ -383,6 +383,7 @@ export class Store {
     try {
       this.dropCopy();
       this.#current.releaseReplaced();
+      this.state.checkpoints.disconnectWorker();
       this.state.close();
     } finally {
       // Must come last, because the log has the lock on the directory.

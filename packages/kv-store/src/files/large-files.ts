@@ -10,11 +10,16 @@ const LARGE_BYTES = 16 * 1024 * 1024;
 const readers = new Map<string, Promise<unknown>>();
 
 /** Call this for a thread that may still read `database` after it is deleted. `ended` must not reject. */
-export function noteReader(database: string, ended: Promise<void>): void {
+export function noteReader(database: string, ended: Promise<unknown>): void {
   const all = Promise.all([readers.get(database), ended]).then(() => {
     if (readers.get(database) === all) readers.delete(database);
   });
   readers.set(database, all);
+}
+
+/** Whether a job of this process, such as a backup or a consistency check, is reading `database`. */
+export function hasOwnReader(database: string): boolean {
+  return readers.has(database);
 }
 
 /** Removes a file of a database, if it exists. A large file is freed in the background. */

@@ -1,5 +1,6 @@
 import { unreachable } from '@metad/raft-core';
 import { syncFile } from '../files/durable-file.ts';
+import { noteReader } from '../files/large-files.ts';
 import { runInWorker } from '../files/worker.ts';
 import { buildSnapshot, type SnapshotPlan } from './build-snapshot.ts';
 import { type SnapshotManifest, verifySnapshot } from './snapshot-manifest.ts';
@@ -31,7 +32,12 @@ export function runSnapshotJob(job: SnapshotJob, rest?: () => void): SnapshotMan
 
 /** Runs a job in a worker thread. Rejects with a StoreError, or with the reason of `signal` once that is aborted. */
 export function runSnapshotWorker(job: SnapshotJob, signal: AbortSignal): Promise<SnapshotManifest> {
-  return runInWorker({ caller: import.meta.url, name: 'snapshot-worker', input: job }, signal);
+  const result = runInWorker<SnapshotManifest>(
+    { caller: import.meta.url, name: 'snapshot-worker', input: job },
+    signal,
+  );
+  if (job.type === 'build') noteReader(job.plan.stateFile, Promise.allSettled([result]));
+  return result;
 }
 
 /** Minimum time that a thread works between two pauses. */

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import type { Worker } from 'node:worker_threads';
 import type Database from 'better-sqlite3';
 import { Checkpoints } from '../files/checkpoint.ts';
+import { hasOwnReader } from '../files/large-files.ts';
 import { setPragmas } from '../files/pragmas.ts';
 import type { StickyError } from '../files/sticky-error.ts';
 import { isFull, StoreError, unlessFull } from '../files/store-error.ts';
@@ -62,7 +63,7 @@ export class StateCheckpoints {
   /** The connection's own `journal_size_limit`. */
   readonly #sizeLimit: unknown;
   /** Where the last checkpoints have stopped, and since when. Null after a complete checkpoint. */
-  #stall: { readonly copiedPages: number; readonly since: number; isLong: boolean } | null = null;
+  #stall: { readonly copiedPages: number; since: number; isLong: boolean } | null = null;
   #retry: NodeJS.Timeout | undefined;
 
   /** `db` is the writer's connection. */
@@ -132,13 +133,15 @@ export class StateCheckpoints {
   }
 
   /** Waits for an idle worker to close its connection, so that the writer's is the last one, and empties the WAL. */
+  disconnectWorker(): void {
+    if (this.#worker === null || this.#isWorkerBusy || !this.#db.open) return;
+    const closed = new Int32Array(new SharedArrayBuffer(4));
+    this.#worker.postMessage(closed);
+    Atomics.wait(closed, 0, 0, MAX_CLOSE_MS);
+  }
+
   close(): void {
     clearTimeout(this.#retry);
-    if (this.#worker !== null && !this.#isWorkerBusy) {
-      const closed = new Int32Array(new SharedArrayBuffer(4));
-      this.#worker.postMessage(closed);
-      Atomics.wait(closed, 0, 0, MAX_CLOSE_MS);
-    }
     void this.#worker?.terminate();
   }
 
@@ -209,8 +212,13 @@ export class StateCheckpoints {
       return false;
     }
     const now = performance.now();
-    if (this.#stall?.copiedPages !== copiedPages) this.#stall = { copiedPages, since: now, isLong: false };
-    this.#stall.isLong = now - this.#stall.since >= BLOCKED_AFTER_MS;
-    return this.#stall.since < now;
+    if (this.#stall?.copiedPages !== copiedPages) {
+      this.#stall = { copiedPages, since: now, isLong: false };
+      return false;
+    }
+    // The node's own jobs may read for minutes, and end by themselves.
+    if (hasOwnReader(this.#file)) this.#stall.since = now;
+    this.#stall.isLong ||= now - this.#stall.since >= BLOCKED_AFTER_MS;
+    return true;
   }
 }

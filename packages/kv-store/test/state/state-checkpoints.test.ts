@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { LONG_ONLY } from '../../../../test/skips.ts';
+import { noteReader } from '../../src/files/large-files.ts';
 import { MAX_STATE_WAL_PAGES } from '../../src/state/state-checkpoints.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import type { Store } from '../../src/store.ts';
@@ -68,5 +69,31 @@ test('the worker, and not the next write, truncates a huge write-ahead log', LON
   writeCommands(store, put('/small', 'a'));
   expect(size()).toBeGreaterThan(256 * 1024 ** 2);
   await vi.waitFor(() => expect([size(), store.state.checkpoints.blockedBytes]).toEqual([0, 0]), 60_000);
+  database.close();
+});
+
+test('a stalled checkpoint is not reported while a job of the node reads the state', async () => {
+  const store = openStore();
+  const { checkpoints } = store.state;
+  store.startCheckpoints();
+  const database = StateDatabase.open(store.stateFile);
+  const cursor = database.openCursor();
+  const job = Promise.withResolvers<void>();
+  noteReader(store.stateFile, job.promise);
+  writeCommands(store, put('/large', 'x'.repeat(3_000_000)));
+  let now = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
+  onTestFinished(() => clock.mockRestore());
+  const attemptAMinuteLater = async () => {
+    now += 60_000;
+    store.state.shortenLog();
+    await vi.waitFor(() => expect(checkpoints.isTruncating).toBe(false), 30_000);
+    return checkpoints.blockedBytes;
+  };
+  for (let round = 0; round < 3; round++) expect(await attemptAMinuteLater()).toBe(0);
+  job.resolve();
+  expect(await attemptAMinuteLater()).toBeGreaterThan(3_000_000);
+  cursor.close();
+  expect(await attemptAMinuteLater()).toBe(0);
   database.close();
 });

@@ -1,3 +1,4 @@
+import type { Store } from '@metad/kv-store';
 import type { Logger } from 'pino';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { Node } from '../node/consensus/node.ts';
@@ -26,7 +27,7 @@ interface UsedParts {
 export function createLeadershipParts(
   parts: UsedParts,
   meter: DelayMeter,
-  { config, logger }: { readonly config: NodeConfig; readonly logger: Logger },
+  { config, logger, store }: { readonly config: NodeConfig; readonly logger: Logger; readonly store: Store },
 ) {
   const { node, reserve, diskWatch, syncProbe, metrics } = parts;
   const conditions = new VoterConditions({
@@ -34,6 +35,7 @@ export function createLeadershipParts(
     transport: { linkedPeer: (peer) => parts.transport.linkedPeer(peer) },
     writableBytes: diskWatch.disks.writableBytes,
     ownDisk: () => ({ hasFullDisk: reserve.space.isShort, hasBrokenDisk: syncProbe.fault !== null }),
+    isLocked: () => store.state.writeLock.fault !== null,
   });
   const transferPolicy = new TransferPolicy({ runtime, node, conditions, logger });
   const slownessWatch = new SlownessWatch({

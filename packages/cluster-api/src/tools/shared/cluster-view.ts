@@ -97,7 +97,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
   const tolerance = faultToleranceOf({
     configs,
     obstacleOf: (id) => memberWith(id)?.obstacle ?? null,
-    isDamaged: (id) => memberWith(id)?.damage !== null,
+    isDamaged: (id) => memberWith(id)?.damage !== null || statusOf(id)?.state_locked === true,
     misses: (from, to) => statusOf(from)?.links[to] === false,
   });
   const reported = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;

@@ -182,7 +182,8 @@ export class TransferPolicy {
   #findObjection(voter: NodeId, status: RaftStatus): Objection | null {
     const { conditions, runtime } = this.#options;
     const obstacle = conditions.obstacleOf(voter, status);
-    if (conditions.isDamaged(voter)) return { cause: 'unable', text: `node ${voter} has a damaged state` };
+    if (conditions.isDamaged(voter))
+      return { cause: 'unable', text: `node ${voter} has a damaged or locked state` };
     // If the leader's disk is full too, the target is no worse.
     if (
       obstacle !== null &&

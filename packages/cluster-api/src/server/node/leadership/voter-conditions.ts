@@ -15,6 +15,8 @@ export interface VoterConditionsOptions {
   /** See `MemberDisks.writableBytes`. */
   readonly writableBytes: ReadonlyMap<NodeId, number>;
   readonly ownDisk: () => Pick<Condition, 'hasFullDisk' | 'hasBrokenDisk'>;
+  /** Whether another process holds the write lock of this node's state. Default: none does. */
+  readonly isLocked?: () => boolean;
 }
 
 /** A voter keeps up with the log if it has the entries that the leader had this many checks ago. */
@@ -106,9 +108,11 @@ export class VoterConditions {
     return Math.min(own, this.#reported.get(status.leader)?.faultTolerance ?? own);
   }
 
+  /** Whether a voter stores entries but cannot lead, because its state is damaged or locked. */
   isDamaged(voter: NodeId): boolean {
-    const { node } = this.#options;
-    return voter === node.id ? node.state.damage !== null : this.#reported.get(voter)?.isDamaged === true;
+    const { node, isLocked } = this.#options;
+    if (voter !== node.id) return this.#reported.get(voter)?.isDamaged === true;
+    return node.state.damage !== null || isLocked?.() === true;
   }
 
   /** Whether `from`, which is this node or a voter, is known to have no contact with the member `to`. */
