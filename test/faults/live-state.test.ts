@@ -169,6 +169,11 @@ test('a leader whose state is locked hands over, says why, and catches up afterw
   db.prepare('ROLLBACK').run();
   await cluster.converged();
   expect(await cluster.read(locked, 'second')).toBe('with its vote');
+
+  await cluster.kill9(locked);
+  db.prepare('BEGIN IMMEDIATE').run();
+  cluster.launch(locked);
+  await health(cluster, other, /this node is starting: it is waiting for another process/);
 });
 
 test('a node waits at its start for a lock, and accepts the tables and indexes of an operator', async () => {
@@ -180,6 +185,7 @@ test('a node waits at its start for a lock, and accepts the tables and indexes o
   expect(await cluster.stop(1)).toMatchObject({ code: 0 });
   const node = cluster.launch(1);
   await waitUntil(() => node.log.includes("can't start until its state database is unlocked"), 'the reason');
+  expect((await cluster.manage(1, 'GET', '/ready')).text).toContain('to end its transaction');
   db.prepare('ROLLBACK').run();
   await cluster.ready(1);
   expect(await cluster.read(1, 'kept')).toBe('yes');

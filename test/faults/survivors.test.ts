@@ -254,6 +254,33 @@ test('copies with the same writes and different rows conflict', async () => {
   expect(code).toBe(6);
 });
 
+test('a log without a state is replayed onto the state of another source', async () => {
+  const later = COMMON.with(3, 'later', 2);
+  const { directory } = survivor(2, later, { compacts: true, mishap: 'cutState' });
+  const { output: alone } = await choose(directory, temporaryDirectory());
+  expect(alone).toMatch(/skipped.*keep this directory.*skipped.*contains no database/s);
+  expect(alone).not.toContain('remove this node');
+  const { file } = await choose(directory, survivor(1, COMMON).directory);
+  expect(pathsIn(file)).toEqual([...later.paths.values()]);
+});
+
+test('a state that is newer than its log knows is used, and a missing write-ahead log gives no assurance', async () => {
+  const { directory } = survivor(1, COMMON, { mishap: 'stop' });
+  const later = COMMON.with(2, 'later', 1);
+  cpSync(join(survivor(1, later, { mishap: 'stop' }).directory, 'state.db'), join(directory, 'state-2.db'));
+  const other = survivor(2, COMMON, { mishap: 'stop' }).directory;
+  rmSync(join(other, 'log.db-wal'));
+  const { file, output } = await choose(directory, other, survivor(3, COMMON).directory);
+  expect(pathsIn(file)).toEqual([...later.paths.values()]);
+  expect(output).toContain('may be missing, because no intact log was read from these voters: 1, 2.');
+});
+
+test('equal values are not listed as differences', async () => {
+  const histories = [COMMON.with(2, 'same', 1), COMMON.with(1, 'later', 2).with(2, 'same', 2)];
+  const { output } = await choose(...histories.map((history, at) => survivor(at + 1, history).directory));
+  expect(output.match(/^ {2}data .*?:/gm)).toEqual(['  data /later/0-key:']);
+});
+
 test('wrong sources are refused', async () => {
   const { directory } = survivor(1, COMMON);
   const refusal = (text: string) => ({

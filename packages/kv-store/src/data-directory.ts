@@ -27,6 +27,7 @@ import {
   namingFile,
   REBUILD_ADVICE,
   StoreError,
+  staleWalError,
 } from './files/store-error.ts';
 import {
   appliedAtStop,
@@ -188,8 +189,7 @@ function unlessStale<T>(stateFile: string, appliedAtStop: number, open: () => T)
   if (appliedAtStop === 0 || !statSync(wal, { throwIfNoEntry: false })?.size) return open();
   return withApplied(stateFile, (applied) => {
     if (applied === null || applied.index >= appliedAtStop) return open();
-    const what = `${wal} is older than the node's last stop, so it is left over from an earlier copy of this directory`;
-    throw new StoreError('damaged', `${what}; remove that file, and start the node again`);
+    throw staleWalError(wal);
   });
 }
 
@@ -220,7 +220,7 @@ export function withApplied<T>(stateFile: string, use: (applied: LogId | null) =
  * The message of an error without its advice, which is for a node that can't repair itself. SQLite's findings may have
  * several lines, and quote damaged bytes.
  */
-function reasonOf(error: unknown, stateFile: string): string {
+export function reasonOf(error: unknown, stateFile: string): string {
   const text = error instanceof StoreError ? error.message : `${stateFile} is damaged: ${String(error)}`;
   return text.replace(/(; |: run a newer release|: start this node).*/s, '').replaceAll(/\p{Cc}+/gu, ' ');
 }

@@ -5,6 +5,7 @@ import {
   databasesIn,
   removeDurably,
   syncDirectory,
+  syncFile,
   writeDurably,
 } from './files/durable-file.ts';
 import { DAMAGED_LOG_ADVICE, isSystemError, namingFile, StoreError } from './files/store-error.ts';
@@ -56,12 +57,13 @@ export function recordStop(
     (file) => existsSync(file) && !existsSync(`${file}-wal`),
   );
   if (!closed.includes(logFile) || committed === null) return;
-  const applied = current !== null && closed.includes(current.stateFile) ? current.state.applied.index : 0;
+  const applied = current?.state.applied.index ?? 0;
   const stop = { term: log.hardState.term, committed, generation: log.stateGeneration, applied };
   try {
     // `metadctl verify` may run as root, and the node must still be able to use these files.
     const permissions = process.getuid?.() === 0 ? { owner: statSync(logFile) } : {};
     for (const file of closed) createSynced(`${file}-wal`, '', permissions);
+    if (current !== null) syncFile(`${current.stateFile}-wal`);
     syncDirectory(dataDir);
     if (stop.committed > 0) writeDurably(join(dataDir, LAST_STOP), encode(stop), permissions);
   } catch (error) {

@@ -2,12 +2,12 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Entry, logIndex, type Membership } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { checkTogether, stateFileName, stateGenerations, withApplied } from './data-directory.ts';
+import { checkTogether, reasonOf, stateFileName, stateGenerations, withApplied } from './data-directory.ts';
 import { refuseLocked } from './files/database.ts';
 import { copyDatabase, copyPrivately, removeDatabase, removeSideFiles } from './files/durable-file.ts';
 import { damagedError, isCausedByContent, namingFile, StoreError } from './files/store-error.ts';
-import { appliedAtStop, readLastStop } from './last-stop.ts';
-import { countWalFrames, isFromBefore } from './log/check-wal.ts';
+import { readLastStop } from './last-stop.ts';
+import { inspectWal } from './log/check-wal.ts';
 import { LogStore } from './log/log-store.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
@@ -23,6 +23,8 @@ interface ReplayedState {
   readonly committedVersion: number;
   /** Whether the log is known to have lost data that was synced. */
   readonly isLogDamaged: boolean;
+  /** Whether log.db-wal is missing. It may have been deleted, or the node may have run a release up to 0.9.0. */
+  readonly hasNoWal: boolean;
   /** Whether a consistency check has found that the rows differ from those of another node. */
   readonly isDisputed: boolean;
   readonly membership: Membership;
@@ -31,27 +33,31 @@ interface ReplayedState {
 /**
  * Copies the state of a stopped node into the directory `scratch`, and applies all readable log entries to the copy.
  * That includes entries after the commit index, because they may have been acknowledged. Changes nothing in `dataDir`.
- * Throws a StoreError.
+ * If the node has no intact state, the replay may start from one of `backups`. Throws a StoreError.
  */
-export function replayDirectory(dataDir: string, scratch: string): ReplayedState {
+export function replayDirectory(
+  dataDir: string,
+  scratch: string,
+  backups: readonly string[] = [],
+): ReplayedState {
   refuseLocked(join(dataDir, 'log.db'));
   const stop = readLastStop(dataDir);
-  const frames = countWalFrames(join(dataDir, 'log.db-wal'), stop?.committed);
-  const log = openLogCopy(dataDir, scratch, isFromBefore(frames, stop?.committed ?? 0));
+  const wal = inspectWal(join(dataDir, 'log.db'), stop?.committed ?? 0);
+  const log = openLogCopy(dataDir, scratch, wal.isStale);
   const stateFile = join(scratch, 'state.db');
   let state: StateMachine | undefined;
   try {
-    state = openStateCopy(dataDir, stateFile, log, log === null ? 0 : appliedAtStop(stop, log));
+    state = openStateCopy(dataDir, stateFile, log, backups);
     const identity = log?.identity() ?? null;
     const last = log?.lastLog.index ?? -1;
-    const isShort =
-      frames.synced > frames.intact || last < Math.max(state.applied.index, stop?.committed ?? 0);
+    const isShort = wal.isDamaged || last < Math.max(state.applied.index, stop?.committed ?? 0);
     const isReadable = log !== null && replay(log, state, log.hardState.committed);
     const committedVersion = state.version;
     return {
       stateFile,
       identity,
       committedVersion,
+      hasNoWal: !existsSync(join(dataDir, 'log.db-wal')),
       isLogDamaged: !(isReadable && replay(log, state, last)) || isShort,
       isDisputed: log?.repairRecord.isDisputed ?? false,
       membership: state.membership.membership,
@@ -84,45 +90,67 @@ function openLogCopy(dataDir: string, scratch: string, hasStaleWal: boolean): Lo
   return null;
 }
 
+/** Copies a state file, with its write-ahead log unless that is stale. Returns its last applied index, or 0. */
+function copyState(file: string, copy: string): number {
+  const readApplied = () => withApplied(copy, (applied) => applied?.index ?? 0);
+  removeDatabase(copy);
+  copyPrivately(file, copy);
+  const inMainFile = readApplied();
+  removeSideFiles(copy);
+  if (!existsSync(`${file}-wal`)) return inMainFile;
+  copyPrivately(`${file}-wal`, `${copy}-wal`);
+  const withWal = readApplied();
+  if (withWal < inMainFile) removeSideFiles(copy);
+  return Math.max(withWal, inMainFile);
+}
+
 /**
- * Opens a copy of the node's state. If that is missing or damaged, it starts from a snapshot or from an empty state,
- * provided that the log continues from there.
+ * Opens a copy of the node's newest state. If that is missing or damaged, it starts from a snapshot, an empty state or
+ * a backup, provided that the log continues from there.
  */
 function openStateCopy(
   dataDir: string,
   copy: string,
   log: LogStore | null,
-  appliedAtStop: number,
+  backups: readonly string[],
 ): StateMachine {
-  const file = join(
-    dataDir,
-    stateFileName(log?.stateGeneration ?? Math.max(1, ...stateGenerations(dataDir))),
-  );
-  const copyState = () => {
-    const damage = existsSync(file) ? log?.repairRecord.lastingDamage : 'the file is missing';
-    if (damage) throw damagedError(file, damage);
-    copyDatabase(file, copy);
-    if (withApplied(copy, (applied) => applied !== null && applied.index < appliedAtStop))
-      removeSideFiles(copy);
-  };
+  const current = log?.stateGeneration ?? Math.max(1, ...stateGenerations(dataDir));
+  const named = join(dataDir, stateFileName(current));
+  // A log that has lost its end may refer to a state that was replaced since.
+  const later = stateGenerations(dataDir).filter((generation) => generation > current);
+  const states = [named, ...later.map((generation) => join(dataDir, stateFileName(generation)))];
+  const appliedIn = (file: string) => (existsSync(file) ? namingFile(file, () => copyState(file, copy)) : 0);
   const folder = join(dataDir, 'snapshots');
   const snapshots = (existsSync(folder) ? readdirSync(folder) : []).filter((name) =>
     /^[\d-]+\.db$/.test(name),
   );
   const starts = [
-    copyState,
+    ...states
+      .sort((a, b) => appliedIn(b) - appliedIn(a))
+      .map((file) => () => {
+        const damage = existsSync(file)
+          ? file === named && log?.repairRecord.lastingDamage
+          : 'the file is missing';
+        if (damage) throw damagedError(file, damage);
+        copyState(file, copy);
+      }),
     ...snapshots.map((name) => () => {
       copyPrivately(join(folder, name), copy);
       verifySnapshot(copy);
     }),
     ...(log?.compacted.index === 0 ? [() => undefined] : []),
+    ...backups.flatMap((file) => {
+      const { cluster, meta } = verifySnapshot(file);
+      const fits = log !== null && cluster === log.identity()?.cluster && meta.last.index < log.lastLog.index;
+      return fits ? () => copyPrivately(file, copy) : [];
+    }),
   ];
   const errors: unknown[] = [];
   for (const start of starts) {
     let state: StateMachine | undefined;
     try {
       removeDatabase(copy);
-      namingFile(file, start);
+      namingFile(named, start);
       state = StateMachine.open(copy);
       state.checkPages();
       // A state that is ahead of a damaged log already has all entries of that log.
@@ -134,8 +162,13 @@ function openStateCopy(
       errors.push(error);
     }
   }
-  const message = String(Object(errors[0]).message).replaceAll(copy, file);
-  throw new StoreError('damaged', message, { cause: errors[0] });
+  const advice =
+    log === null
+      ? 'its log is unreadable too'
+      : `keep this directory, because its log ends at entry ${log.lastLog.index} of term ${log.lastLog.term}. ` +
+        `Pass the directory to metadctl backup --from_survivors together with a copy that has reached entry ${log.compacted.index}`;
+  const cause = reasonOf(errors[0], named).replaceAll(copy, named);
+  throw new StoreError('damaged', `${cause}; ${advice}`, { cause: errors[0] });
 }
 
 /** Applies the entries up to `last`. Returns false if it has stopped at an unreadable entry. */

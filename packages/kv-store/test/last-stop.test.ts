@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { logIndex } from '@metad/raft-core';
 import { expect, test, vi } from 'vitest';
 import { LAST_STOP } from '../src/last-stop.ts';
+import { replayDirectory } from '../src/replay-directory.ts';
 import { Store } from '../src/store.ts';
 import { verifyDataDirectory } from '../src/verify-directory.ts';
 import { catchUp, dump, openStore, put, temporaryDirectory, writeCommands } from './support/fixtures.ts';
@@ -45,19 +46,19 @@ test('a stop empties the write-ahead log of a state whose checkpoints a worker r
 });
 
 test.for([
-  ['both', /\.(db|json)$/, /log\.db-wal is older .* remove all files that end in -wal/],
-  ['the state', /\.(db|json)$|^log/, /state\.db-wal is older .* remove that file/],
-] as const)(
-  'a stale write-ahead log of %s is refused, and the advice recovers all',
-  ([, wanted, refusal]) => {
-    const { copy, rows, copyAgain } = copiedTooEarly();
-    copyAgain(wanted);
-    expect(() => Store.open(copy)).toThrow(refusal);
-    expect(() => verifyDataDirectory(copy)).toThrow(refusal);
-    for (const name of readdirSync(copy)) if (name.endsWith('-wal')) rmSync(join(copy, name));
-    expect(dump(openStore(copy).stateFile)).toEqual(rows);
-  },
-);
+  ['the databases and the record', /\.(db|json)$/, 'log'],
+  ['only the databases', /\.db$/, 'log'],
+  ['all but the write-ahead log of the state', /\.(db|json)$|^log/, 'state'],
+] as const)('a second pass of %s is refused, and both remedies recover all', ([, wanted, stale]) => {
+  const { copy, rows, copyAgain } = copiedTooEarly();
+  copyAgain(wanted);
+  const refusal = `${stale}.db-wal is older than the other files`;
+  expect(() => Store.open(copy)).toThrow(refusal);
+  expect(() => verifyDataDirectory(copy)).toThrow(refusal);
+  expect(dump(replayDirectory(copy, temporaryDirectory()).stateFile)).toEqual(rows);
+  copyAgain(/./);
+  expect(dump(openStore(copy).stateFile)).toEqual(rows);
+});
 
 test('two databases that are both older than the last stop are refused', () => {
   const directory = temporaryDirectory();

@@ -40,6 +40,7 @@ const ADVICE = 'the files cannot be compared';
 export function findDifferences(
   files: readonly [first: string, second: string],
   limit: number,
+  { ignoresVersions = false } = {},
 ): StateDifferences {
   const db = namingFile(
     files[0],
@@ -52,7 +53,7 @@ export function findDifferences(
     namingFile(files[1], () => db.prepare('ATTACH ? AS second').run(files[1]), ADVICE);
     db.exec('BEGIN');
     const sides = [readSide(db, files[0], 'main'), readSide(db, files[1], 'second')] as const;
-    return namingFile(files.join(' or '), () => compare(db, sides, limit), ADVICE);
+    return namingFile(files.join(' or '), () => compare(db, sides, limit, ignoresVersions), ADVICE);
   } finally {
     db.close();
   }
@@ -69,7 +70,12 @@ function readSide(db: Database.Database, file: string, schema: string): Side {
   return { schema, position: decoding(file, () => decodePosition(row), ADVICE) };
 }
 
-function compare(db: Database.Database, sides: readonly [Side, Side], limit: number): StateDifferences {
+function compare(
+  db: Database.Database,
+  sides: readonly [Side, Side],
+  limit: number,
+  ignoresVersions: boolean,
+): StateDifferences {
   const [first, second] = sides;
   const writes = new WritesBetween(db, sides);
   const counts = { none: 0, unknown: 0, write: 0 };
@@ -84,7 +90,7 @@ function compare(db: Database.Database, sides: readonly [Side, Side], limit: num
   const unreadable: string[] = [];
   for (const [name, table] of new Map(sides.flatMap(({ schema }) => [...comparedTables(db, schema)]))) {
     try {
-      for (const row of differingRows(db, { name, table, writes })) {
+      for (const row of differingRows(db, { name, table, writes, ignoresVersions })) {
         const cause = writes.causeOf(row);
         if (cause === null) continue;
         const onlyIn = row.onlyIn && (row.onlyIn === first ? 'first' : 'second');
@@ -103,12 +109,14 @@ interface TableToCompare {
   readonly name: string;
   readonly table: ComparedTable;
   readonly writes: WritesBetween;
+  /** Whether rows are equal if only the versions that have set them differ. */
+  readonly ignoresVersions: boolean;
 }
 
 /** The rows of the newer state that differ or are new, then those that only the older one has. */
 function* differingRows(
   db: Database.Database,
-  { name, table, writes }: TableToCompare,
+  { name, table, writes, ignoresVersions }: TableToCompare,
 ): Generator<DifferingRow> {
   const { older, newer } = writes;
   const level = Math.min(older.position.featureLevel, newer.position.featureLevel);
@@ -116,6 +124,7 @@ function* differingRows(
   // states may have set `undo.expired` of an older version.
   const isLeftOut = (column: string) =>
     (name === 'rules' && column === 'version' && level < UNDO_LEVEL) ||
+    (ignoresVersions && ['version', 'touched'].includes(column) && !table.key.includes(column)) ||
     (column === 'expired' && writes.makeVersions);
   const columns = Object.keys(table.columns).filter((column) => !isLeftOut(column));
   // A file of an earlier release does not have some tables, and an aside table may be in one file only.

@@ -158,6 +158,15 @@ const FREE_SPACE = 'free up space on this disk';
 const CHECK_ACCESS = 'check that the user running this process can write to the directory of this file';
 const CHECK_DISK = 'check this disk: the system log has the details';
 
+/** Removing such a file is not safe, because the right write-ahead log may be missing too. */
+export function staleWalError(wal: string): StoreError {
+  return new StoreError(
+    'damaged',
+    `${wal} is older than the other files, so it is left over from an earlier copy of this directory; copy the whole directory again from its source. ` +
+      'If the source is gone, save the data with metadctl backup FILE --from_data_dir DIR',
+  );
+}
+
 /** The advice for a data directory that can't be trusted anymore. */
 export const REBUILD_ADVICE = rebuildAdvice('A corrupt state');
 export const DAMAGED_LOG_ADVICE = rebuildAdvice('A damaged log');

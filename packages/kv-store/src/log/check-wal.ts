@@ -1,16 +1,17 @@
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { refuseLocked } from '../files/database.ts';
-import { damagedError, namingFile, StoreError } from '../files/store-error.ts';
+import { damagedError, namingFile, staleWalError } from '../files/store-error.ts';
 import { FRAME_HEADER_BYTES, SALT_BYTES, WAL_HEADER_BYTES, WAL_SALT_OFFSET } from '../files/wal-files.ts';
-import { marksIn } from './sync-marks.ts';
+import { committedInMarkTable, marksIn } from './sync-marks.ts';
 
 // The format is described at https://www.sqlite.org/fileformat2.html#the_write_ahead_log.
 const HEADER_CHECKSUM_OFFSET = 24;
 const FRAME_SALT_OFFSET = 8;
 const FRAME_CHECKSUM_OFFSET = 16;
 /** log.db has always had SQLite's default page size. */
-const FRAME_BYTES = FRAME_HEADER_BYTES + 4096;
+const PAGE_BYTES = 4096;
+const FRAME_BYTES = FRAME_HEADER_BYTES + PAGE_BYTES;
 const FRAMES_PER_READ = 64;
 
 /**
@@ -20,17 +21,11 @@ const FRAMES_PER_READ = 64;
  */
 export function checkWal(logFile: string, committedAtStop = 0): void {
   const wal = `${logFile}-wal`;
-  const counts = countWalFrames(wal, committedAtStop);
-  const { intact, synced } = counts;
-  const isStale = isFromBefore(counts, committedAtStop);
-  if (synced <= intact && !isStale) return;
+  const { isDamaged, isStale, intact, synced } = inspectWal(logFile, committedAtStop);
+  if (!isDamaged && !isStale) return;
   // The file of a running node may have changed while it was read.
   refuseLocked(logFile);
-  if (isStale)
-    throw new StoreError(
-      'damaged',
-      `${wal} is older than the node's last stop, so it is left over from an earlier copy of this directory; remove all files that end in -wal there, and start the node again`,
-    );
+  if (isStale) throw staleWalError(wal);
   throw damagedError(
     wal,
     `${synced} frames were synced to this SQLite write-ahead log, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
@@ -40,9 +35,35 @@ export function checkWal(logFile: string, committedAtStop = 0): void {
   );
 }
 
-/** Whether a WAL is from before a stop with this commit index. The marks in every later WAL have at least that index. */
-export function isFromBefore({ committed }: FrameCounts, committedAtStop: number): boolean {
-  return committed > 0 && committed < committedAtStop;
+/**
+ * The commit index in the sync marks never decreases. So a WAL is stale if its marks have a lower index than the last
+ * stop, or than the main file. This process must not have the log open.
+ */
+export function inspectWal(logFile: string, committedAtStop: number) {
+  const wal = `${logFile}-wal`;
+  const inMainFile = statSync(wal, { throwIfNoEntry: false })?.size ? committedInMainFile(logFile) : 0;
+  const { intact, synced, committed } = countWalFrames(wal, Math.max(committedAtStop, inMainFile));
+  const isDamaged = synced > intact;
+  const isStale = committed > 0 && committed < Math.max(committedAtStop, isDamaged ? 0 : inMainFile);
+  return { intact, synced, isDamaged, isStale };
+}
+
+/** Returns 0 if the table `sync_mark` is not among the first pages, as in a large log that was upgraded. */
+function committedInMainFile(logFile: string): number {
+  const pages = Buffer.alloc(64 * PAGE_BYTES);
+  if (!existsSync(logFile)) return 0;
+  namingFile(logFile, () => {
+    const handle = openSync(logFile, 'r');
+    try {
+      readSync(handle, pages);
+    } finally {
+      closeSync(handle);
+    }
+  });
+  let committed = 0;
+  for (let at = 0; at < pages.length; at += PAGE_BYTES)
+    committed = Math.max(committed, committedInMarkTable(pages.subarray(at, at + PAGE_BYTES)));
+  return committed;
 }
 
 interface FrameCounts {

@@ -77,6 +77,17 @@ export function marksIn(page: Buffer, salt: Buffer): { readonly frames: number; 
   return { frames, committed };
 }
 
+/**
+ * The commit index in this page, if it is the page of the table `sync_mark`; otherwise 0. That is a table leaf with one
+ * cell, which is too short to be a log entry with a client's bytes.
+ */
+export function committedInMarkTable(page: Buffer): number {
+  const isTable =
+    page[0] === 0x0d && page.readUInt16BE(3) === 1 && page.readUInt16BE(5) >= page.length - MARK_BYTES - 6;
+  const mark = page.subarray(-MARK_BYTES);
+  return isTable && startsWithMark(mark) ? mark.readDoubleBE(COMMITTED_OFFSET) : 0;
+}
+
 function startsWithMark(bytes: unknown): bytes is Buffer {
   if (!Buffer.isBuffer(bytes) || bytes.length < MARK_BYTES) return false;
   return crc32(bytes.subarray(0, CHECKSUM_OFFSET)) === bytes.readUInt32BE(CHECKSUM_OFFSET);

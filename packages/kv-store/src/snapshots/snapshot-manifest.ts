@@ -72,6 +72,8 @@ export interface Survivor {
   /** The later versions come from log entries that the node did not know to be committed. */
   readonly committedVersion: number;
   readonly isLogDamaged: boolean;
+  /** Whether the write-ahead log of the Raft log was missing, so that the log may have lost its end. */
+  readonly hasNoWal?: boolean;
   /** Whether the node was quarantined because the other voters had lost entries that it had committed. */
   readonly hasLostWrites: boolean;
   /** Why the data must not be chosen automatically. */

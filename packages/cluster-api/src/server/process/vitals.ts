@@ -18,6 +18,22 @@ const overloadedUntil = new BigInt64Array(
   processMemory('metad.overload', 2 * BigInt64Array.BYTES_PER_ELEMENT),
 );
 
+const START_OBSTACLES = [
+  null,
+  'it is waiting for free space on its disk',
+  'it is waiting for another process, such as a sqlite3 shell, to end its transaction on the state database',
+] as const;
+const startObstacle = new Int32Array(processMemory('metad.start', Int32Array.BYTES_PER_ELEMENT));
+
+/** Tells all threads why the node cannot open its data directory yet. */
+export function noteStartObstacle(code: 'full' | 'busy'): void {
+  Atomics.store(startObstacle, 0, code === 'full' ? 1 : 2);
+}
+
+export function describeStartObstacle(): string | null {
+  return START_OBSTACLES[Atomics.load(startObstacle, 0)] ?? null;
+}
+
 const OVERLOAD_KINDS = ['read', 'write'] as const;
 type OverloadKind = (typeof OVERLOAD_KINDS)[number];
 

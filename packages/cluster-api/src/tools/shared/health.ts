@@ -133,7 +133,9 @@ function findWriteFault(view: ClusterView): Fault | null {
   if (leader.stale && !isStuck({ status: leader }))
     return {
       fault: `node ${leader.id} is the leader, but can't commit writes`,
-      remedy: `check the disk and the network of node ${leader.id}, or run metadctl transfer-leader`,
+      remedy: leader.state_locked
+        ? endTransactionRemedy(`node ${leader.id}`)
+        : `check the disk and the network of node ${leader.id}, or run metadctl transfer-leader`,
     };
   const { state_bytes: used, max_state_bytes: limit } = leader;
   if (limit && (used ?? 0) >= limit)

@@ -160,7 +160,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     has: ({ noAnswer }) => noAnswer?.cause === 'failed' && noAnswer.damage === undefined,
     describe: (affected, { asked }) => ({
       fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ noAnswer }) => noAnswer?.detail)}`,
-      remedy: `compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}. Their logs have the details`,
+      remedy: `read the log of ${affected.nodes}. If it shows no other cause, compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}`,
     }),
   },
   {

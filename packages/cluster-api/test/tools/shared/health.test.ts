@@ -139,7 +139,10 @@ const MEMBER_CASES: readonly [
   [
     'has another token',
     (id) => gone(id, 'failed', 'wrong key'),
-    { connections: 'node #: wrong key => compare the cluster token' },
+    {
+      connections:
+        'node #: wrong key => read the log of node #. If it shows no other cause, compare the cluster token',
+    },
     true,
   ],
   [

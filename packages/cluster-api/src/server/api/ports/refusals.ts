@@ -8,6 +8,7 @@ import {
 import type { Socket } from 'node:net';
 import { dropRest, headersOf, type Problem, STATUS_OF, unavailable } from '@metad/metad-api';
 import { headerOf, resetConnection } from '@metad/metad-api/internal';
+import { describeStartObstacle } from '../../process/vitals.ts';
 
 // Responses that a port gives before a request reaches an app: to malformed requests, on refused connections, and while
 // the node starts.
@@ -167,7 +168,11 @@ export const resetWhileStarting: RequestListener = ({ socket }) => {
 
 /** Responds with 503 on the manage and cluster ports until the node is ready. */
 export const answerStarting: RequestListener = (request, response) => {
-  tellProblem(request, response, unavailable('this node is starting: try again in a moment'));
+  tellProblem(
+    request,
+    response,
+    unavailable(`this node is starting: ${describeStartObstacle() ?? 'try again in a moment'}`),
+  );
 };
 
 /**

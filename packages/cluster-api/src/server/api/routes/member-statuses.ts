@@ -199,6 +199,8 @@ async function readStatus(
       answer.headers[SERVING_HEADER.toLowerCase()] ?? answer.headers['x-metad-error'],
     );
     if (refusal !== undefined) return refusal;
+    if (answer.statusCode === 503 && answer.headers['content-type']?.startsWith('text/plain'))
+      return { cause: 'failed', detail: `it responds "${printable(text.trim().slice(0, 200))}"` };
     const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
     return isStatus(status)
       ? { status: { ...FIRST_RELEASE, ...status } }

@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { isFull, namingFile, StoreError, unlessFull } from '@metad/kv-store';
 import type { Logger } from 'pino';
+import { noteStartObstacle } from '../../process/vitals.ts';
 
 const FILE = 'disk-reserve';
 const KIB = 1024;
@@ -89,6 +90,7 @@ export class ReserveFile {
         return this.spendOn(action);
       } catch (error) {
         if (!(error instanceof StoreError) || !(error.code === 'full' || error.code === 'busy')) throw error;
+        noteStartObstacle(error.code);
         const need = error.code === 'busy' ? 'its state database is unlocked' : 'its disk has free space';
         if (!isLogged) logger.error(`this node can't start until ${need}: ${error.message}`);
       }
@@ -120,7 +122,7 @@ export class ReserveFile {
     const { bfree, bavail } = statfsSync(this.#dataDir);
     const ofRoot =
       bfree > bavail
-        ? '. Its last free blocks are reserved for root; on ext4, tune2fs -m 0 DEVICE releases them'
+        ? '. The blocks that are reserved for root do not count, so check the column Avail of df'
         : '';
     throw new StoreError('full', `${this.#dataDir}: the disk is full; free up space on it${ofRoot}`);
   }

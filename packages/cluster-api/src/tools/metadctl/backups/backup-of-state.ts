@@ -68,12 +68,16 @@ export function withScratch<T>(name: string, use: (scratch: string) => Promise<T
   });
 }
 
-/** Writes all recoverable data of a stopped node to the backup `to`. Throws a StoreError. */
-export function backUpDirectory(dataDir: string, to: string): Survivor {
+/** Writes all recoverable data of a stopped node to the backup `to`. See `replayDirectory` for `backups`. Throws a StoreError. */
+export function backUpDirectory(dataDir: string, to: string, backups: readonly string[] = []): Survivor {
   const scratch = `${to}-files`;
   mkdirSync(scratch);
   try {
-    const { stateFile, identity, membership, isDisputed, ...found } = replayDirectory(dataDir, scratch);
+    const { stateFile, identity, membership, isDisputed, ...found } = replayDirectory(
+      dataDir,
+      scratch,
+      backups,
+    );
     const quarantine = readQuarantineCause(dataDir);
     const isInvited =
       existsSync(join(dataDir, 'learner-key')) ||

@@ -18,13 +18,14 @@ export interface Copy extends Survivor {
 
 /**
  * How a copy relates to the newest copy:
- * - `older`: the newest copy, or another copy in the list, has all its writes.
+ * - `older`: the newest copy has all its writes.
+ * - `repeated`: an earlier copy in the list has the same other writes.
  * - `tooOld`: the history of the newest copy does not reach back to it.
  * - `unconfirmed`: it has other writes, but it does not know them to be committed, or it is not trusted.
  * - `diverged`: it has other committed writes.
  * - `inconsistent`: it has no other writes, but different rows, so one of the two copies is damaged.
  */
-export type Relation = 'older' | 'tooOld' | 'unconfirmed' | 'diverged' | 'inconsistent';
+export type Relation = 'older' | 'repeated' | 'tooOld' | 'unconfirmed' | 'diverged' | 'inconsistent';
 
 export interface Choice {
   readonly newest: Copy;
@@ -55,12 +56,12 @@ export function chooseCopy(copies: readonly Copy[]): Choice {
     const relation = relate(copy, newest);
     const isCovered = (one: Copy) =>
       others.get(one) === relation && !one.doubt && hasWriteOf(one.file, copy.file, copy.manifest.version);
-    const isRepeated = relation !== 'inconsistent' && [...others.keys()].some(isCovered);
-    others.set(copy, isRepeated ? 'older' : relation);
+    const isRepeated = !['older', 'inconsistent'].includes(relation) && [...others.keys()].some(isCovered);
+    others.set(copy, isRepeated ? 'repeated' : relation);
   }
   const all = [...voters(newest.manifest.meta.membership)];
   const unseen = all.filter(
-    (id) => !copies.some((one) => one.node === id && !one.isLogDamaged && !one.doubt),
+    (id) => !copies.some((one) => one.node === id && !one.isLogDamaged && !one.hasNoWal && !one.doubt),
   );
   return { newest, others, unseenVoters: 2 * unseen.length > all.length ? unseen : [] };
 }

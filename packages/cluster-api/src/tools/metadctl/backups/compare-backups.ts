@@ -53,7 +53,9 @@ export function listDifferences(
   one: Omit<ComparedFile, 'cluster'>,
   other: Omit<ComparedFile, 'cluster'>,
 ): string {
-  const { listed, counts } = findDifferences([one.file, other.file], MAX_LISTED_FOR_RECOVERY);
+  const { listed, counts } = findDifferences([one.file, other.file], MAX_LISTED_FOR_RECOVERY, {
+    ignoresVersions: true,
+  });
   const unlisted = counts.none + counts.unknown + counts.write - listed.length;
   const lines = listed
     .filter(({ kind }) => !BOOKKEEPING.test(kind))

@@ -6,6 +6,7 @@ import { withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { isStream } from '../../../common/backup-streams/descriptors.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
+import { isDirectory } from '../backup-targets/backup-target.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ConnectionFlags, type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { backUpDirectory, isDataDirectory, withScratch } from './backup-of-state.ts';
@@ -13,7 +14,7 @@ import { type BackUpOptions, backUp } from './backup-to-file.ts';
 import { type Choice, type Copy, chooseCopy, type Relation } from './choose-copy.ts';
 import { listDifferences } from './compare-backups.ts';
 import { download } from './download.ts';
-import { backupFinder } from './find-backup.ts';
+import { backupFinder, isBackupFolder } from './find-backup.ts';
 import { takeBackup } from './take-backup.ts';
 
 // `backup --from_survivors`: reads the sources, saves the copy that choose-copy.ts has chosen, and explains the choice.
@@ -44,12 +45,15 @@ export async function backUpSurvivors(
   const findBackup = await backupFinder(sources, { identity: access.identity ?? [] }, access.options);
   await withScratch('the sources', async (scratch) => {
     const copies: Copy[] = [];
-    for (const [index, name] of sources.entries()) {
-      const file = join(scratch, `${index + 1}`);
+    /** Returns why the source cannot be read, or null. */
+    const read = async (name: string, file: string): Promise<string | null> => {
       try {
         let known: Partial<Survivor> = {};
+        const trusted = copies.flatMap((copy) => (copy.doubt === null ? copy.file : []));
         if (/^https?:\/\//.test(name)) known = await downloadFrom(name, file, access);
-        else if (isDataDirectory(name)) backUpDirectory(name, file);
+        else if (isDataDirectory(name)) backUpDirectory(name, file, trusted);
+        else if (isDirectory(name) && !isBackupFolder(name, {}))
+          return 'it contains no database and no backup';
         else await withBackupFile(await findBackup(name), (plain) => copyVerified(plain, file));
         const manifest = verifyBackup(file);
         const plain = {
@@ -60,15 +64,30 @@ export async function backUpSurvivors(
           doubt: null,
         };
         copies.push({ ...plain, ...readSurvivor(file), ...known, name, file, manifest });
+        return null;
       } catch (error) {
         const isLost =
           error instanceof StoreError
             ? error.code === 'damaged'
             : Object(error).exitCode === EXIT.unavailable;
         if (!isLost) throw error;
-        say(printable(`${name}: skipped, because it cannot be read: ${reasonOf(error)}`));
+        return reasonOf(error);
+      }
+    };
+    const unread = new Map<string, string>();
+    // A directory without a state gets a second attempt, because its log may continue the state of a later source.
+    for (const isFirstPass of [true, false]) {
+      for (const [index, name] of sources.entries()) {
+        if (!isFirstPass && !(unread.has(name) && isDataDirectory(name))) continue;
+        const reason = await read(name, join(scratch, `${index + 1}`));
+        if (reason === null) unread.delete(name);
+        else unread.set(name, reason);
       }
     }
+    for (const [name, reason] of unread)
+      say(printable(`${name}: skipped, because it cannot be read: ${reason}`));
+    for (const { name } of copies.filter(({ manifest }) => manifest.cluster === null))
+      say(printable(`WARNING: ${name} has no cluster id, so check that it belongs to this cluster`));
     const fileOf = ({ name }: Copy) => `${saving.file}.${sources.indexOf(name) + 1}`;
     await saveChoice(chooseCopy(copies), { saving, fileOf, say });
   });
@@ -107,6 +126,7 @@ function downloadFrom(
 
 const RELATIONS: Readonly<Record<Relation, string>> = {
   older: 'has no other writes',
+  repeated: 'has other writes, all of which are also in a copy above',
   tooOld: 'is too old to be compared',
   unconfirmed: 'has other writes, which are not known to be committed',
   diverged: 'has other committed writes',
@@ -115,12 +135,13 @@ const RELATIONS: Readonly<Record<Relation, string>> = {
 
 const DOUBTS = { damaged: 'its data may be damaged', invited: 'it is an invited learner' };
 
-function describe({ name, node, manifest, isLogDamaged, doubt }: Copy, verdict: string): string {
+function describe({ name, node, manifest, isLogDamaged, hasNoWal, doubt }: Copy, verdict: string): string {
   const { term, index } = manifest.meta.last;
   const facts = [
     ...(node === null ? [] : [`node ${node}`]),
     `term ${term}, index ${index}, version ${manifest.version}`,
     ...(isLogDamaged ? ['damaged log'] : []),
+    ...(hasNoWal ? ['no log.db-wal'] : []),
     ...(doubt === null ? [] : [`not eligible because ${DOUBTS[doubt]}`]),
   ];
   return printable(`${name} (${facts.join(', ')}) ${verdict}`);
@@ -150,12 +171,14 @@ async function saveChoice(
   say(
     unseenVoters.length === 0
       ? 'Enough voters have an intact log that every acknowledged write should be in one of these copies.'
-      : `Writes after version ${newest.manifest.version} may be missing, because no intact log was read from these voters: ${unseenVoters.join(', ')}.`,
+      : `Acknowledged writes may be missing, because no intact log was read from these voters: ${unseenVoters.join(', ')}.`,
   );
   // An old regular backup would only give a long list of the later writes.
   const differing = [...others].filter(
     ([copy, relation]) =>
-      relation !== 'older' && (relation !== 'tooOld' || copy.node !== null || copy.isLogDamaged),
+      relation !== 'older' &&
+      relation !== 'repeated' &&
+      (relation !== 'tooOld' || copy.node !== null || copy.isLogDamaged),
   );
   for (const [copy] of differing) {
     await saveAside(copy);
