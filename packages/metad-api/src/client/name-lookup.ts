@@ -69,7 +69,9 @@ async function resolve(host: string, hints: number, options: LookupOptions): Pro
 async function query(name: Name, host: string, hints: number): Promise<LookupAddress[]> {
   const since = performance.now();
   try {
-    const addresses = await dns.promises.lookup(host, { all: true, hints });
+    const addresses = await new Promise<LookupAddress[]>((resolve, reject) =>
+      dns.lookup(host, { all: true, hints }, (error, found) => (error ? reject(error) : resolve(found))),
+    );
     const at = performance.now();
     name.known = { addresses, at, wasSlow: at - since > PATIENCE_MS };
     return addresses;

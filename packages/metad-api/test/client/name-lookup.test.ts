@@ -17,7 +17,9 @@ function fakeResolver() {
     vi.restoreAllMocks();
   });
   const resolver = vi.fn<() => Promise<dns.LookupAddress[]>>();
-  vi.spyOn(dns.promises, 'lookup').mockImplementation(resolver as never);
+  const lookup = (_host: string, _options: object, done: (error: unknown, found?: unknown) => void) =>
+    void resolver().then((addresses) => done(null, addresses), done);
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
   return resolver;
 }
 
