@@ -1,3 +1,5 @@
+import { connect } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
@@ -103,6 +105,16 @@ test('a paused node does not start the change of a client that has left', async 
   expect(await roles()).toEqual({ 4: 'learner', 5: 'learner' });
 });
 
+test.for(['1.0', '1.1'])(
+  'a client of HTTP/%s that closes only its sending half gets its change and the response',
+  async (protocol) => {
+    const socket = connect({ host: '127.0.0.1', port: cluster.node(2).ports.cluster });
+    socket.end(`POST /remove-learner HTTP/${protocol}\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n4`);
+    expect(await textOf(socket)).toMatch(/^HTTP\/1\.1 200 OK\r\n.*\r\n\r\n\{"Ok":/s);
+    expect(await roles()).toEqual({ 4: 'none', 5: 'learner' });
+  },
+);
+
 test('a transfer to a paused voter does not take effect when the voter resumes', async () => {
   const { current_term } = (await cluster.metrics(1)).Ok;
   cluster.pause(3);
@@ -184,6 +196,19 @@ test('two promotions that have read the same voters both last', async () => {
   await second?.release();
   expect(await ran).toMatchObject([{ code: 0 }, { code: 0 }]);
   expect(await roles()).toEqual({ 4: 'voter', 5: 'voter' });
+});
+
+test('an earlier transfer-leader command does not override a later one', async () => {
+  const held = proxy.holdChanges(1);
+  const earlier = metadctl('transfer-leader', '2', '--endpoints', `127.0.0.1:${proxy.port}`);
+  const [transfer] = await held;
+  await change('/transfer-leader', 3);
+  expect(await transfer?.release()).toBe(412);
+  expect(await earlier).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('node 3 became the leader'),
+  });
+  expect(await cluster.leader()).toBe(3);
 });
 
 test('a demotion that another change overtakes is computed again', async () => {
