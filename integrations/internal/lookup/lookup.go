@@ -20,8 +20,8 @@ const (
 	prepareTimeout = 6 * time.Second
 	// An address of this age is as good as a new response, which may also come from a cache.
 	freshAge = 10 * time.Second
-	// The next address is tried after this time, while the earlier attempts continue.
-	attemptDelay = 300 * time.Millisecond
+	// Each address but the last gets this much time to connect.
+	attemptTimeout = 500 * time.Millisecond
 )
 
 // Names remembers the addresses of the configured nodes. The zero value is ready for use, also by several goroutines.
@@ -136,38 +136,19 @@ func isUnknownName(err error) bool {
 	return ok && dnsError.IsNotFound
 }
 
-// dialAny returns the first connection, or else the first error. A net.Dialer would wait at least 2 s for each dead address.
+// dialAny returns the first connection, or else the first error.
 func dialAny(ctx context.Context, dialer *net.Dialer, addresses []netip.Addr, port string) (net.Conn, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	conns, failures, isOver := make(chan net.Conn), make(chan error, len(addresses)), make(chan struct{})
-	defer close(isOver)
-	attempt := func(address netip.Addr) {
-		conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(address.Unmap().String(), port))
-		if err != nil {
-			failures <- err
-			return
-		}
-		select {
-		case conns <- conn:
-		case <-isOver:
-			conn.Close()
-		}
-	}
 	var firstError error
-	for started, failed := 0, 0; failed < len(addresses); {
-		var next <-chan time.Time
-		if started < len(addresses) {
-			go attempt(addresses[started])
-			started, next = started+1, time.After(attemptDelay)
+	for i, address := range addresses {
+		attempt := *dialer
+		if i < len(addresses)-1 {
+			attempt.Timeout = attemptTimeout
 		}
-		select {
-		case conn := <-conns:
+		conn, err := attempt.DialContext(ctx, "tcp", net.JoinHostPort(address.Unmap().String(), port))
+		if err == nil {
 			return conn, nil
-		case err := <-failures:
-			firstError, failed = cmp.Or(firstError, err), failed+1
-		case <-next:
 		}
+		firstError = cmp.Or(firstError, err)
 	}
 	return nil, cmp.Or(firstError, errors.New("the name has no address"))
 }

@@ -16,7 +16,7 @@ export interface TransferPolicyOptions {
 export type TransferReason = 'priority' | 'slowness' | 'fullDisk' | 'requested' | 'named' | 'shutdown';
 
 /** The objections to a target, the most serious one first. */
-const CAUSES = ['unable', 'behind', 'fullDisk', 'cutsOff', 'failed', 'cutsOffInvited', 'unstable'] as const;
+const CAUSES = ['unable', 'unfit', 'cutsOff', 'failed', 'cutsOffInvited', 'unstable'] as const;
 type Cause = (typeof CAUSES)[number];
 
 interface Objection {
@@ -34,7 +34,7 @@ const TOLERATED: Readonly<Record<TransferReason, Cause | null>> = {
   fullDisk: 'cutsOffInvited',
   requested: 'failed',
   named: 'cutsOff',
-  shutdown: 'behind',
+  shutdown: 'unfit',
 };
 
 /** The backoff after a voter's first setback. It doubles with each further setback. */
@@ -188,28 +188,22 @@ export class TransferPolicy {
       obstacle !== null &&
       !(obstacle === 'fullDisk' && conditions.obstacleOf(status.id, status) === obstacle)
     ) {
-      const cause = obstacle === 'behind' || obstacle === 'fullDisk' ? obstacle : 'unable';
+      const cause = obstacle === 'behind' || obstacle === 'fullDisk' ? 'unfit' : 'unable';
       return { cause, text: describeObstacle(voter, obstacle) };
     }
-    const cutOff = [...status.membership.membership.nodes].filter(
-      ([id]) => id !== status.id && status.peers.get(id)?.recentlyActive && conditions.misses(voter, id),
-    );
-    const cutting = (cause: Cause, member: NodeId) => ({
-      cause,
-      text: `node ${voter} has no contact with node ${member}, which would be cut off`,
-    });
-    const trusted = cutOff.find(([, { invitation }]) => invitation === undefined);
-    if (trusted !== undefined) return cutting('cutsOff', trusted[0]);
+    const objections: Objection[] = [];
+    for (const [id, { invitation }] of status.membership.membership.nodes)
+      if (id !== status.id && status.peers.get(id)?.recentlyActive && conditions.misses(voter, id)) {
+        const text = `node ${voter} has no contact with node ${id}, which would be cut off`;
+        objections.push({ cause: invitation === undefined ? 'cutsOff' : 'cutsOffInvited', text });
+      }
     const setbacks = this.#setbacks.get(voter);
-    const isBackingOff = setbacks !== undefined && runtime.now() - setbacks.lastAt < backoffOf(setbacks);
-    if (cutOff[0] !== undefined && !(isBackingOff && setbacks.cause === 'failed'))
-      return cutting('cutsOffInvited', cutOff[0][0]);
-    if (!isBackingOff) return null;
-    const event = setbacks.cause === 'failed' ? 'failed to take over' : 'lost the leadership early';
-    return {
-      cause: setbacks.cause,
-      text: `node ${voter} has ${event}, and must wait for ${backoffOf(setbacks) / 1000} s`,
-    };
+    if (setbacks !== undefined && runtime.now() - setbacks.lastAt < backoffOf(setbacks)) {
+      const event = setbacks.cause === 'failed' ? 'failed to take over' : 'lost the leadership early';
+      const text = `node ${voter} has ${event}, and must wait for ${backoffOf(setbacks) / 1000} s`;
+      objections.push({ cause: setbacks.cause, text });
+    }
+    return objections.sort((a, b) => gravityOf(b.cause) - gravityOf(a.cause))[0] ?? null;
   }
 
   #outranks(voter: NodeId, other: NodeId): boolean {
