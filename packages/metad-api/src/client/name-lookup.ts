@@ -1,6 +1,5 @@
 import dns, { type LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { LRUCache } from 'lru-cache';
 
 // Resolves the names of nodes in such a way that slow or dead DNS does not prevent a connection.
 //
@@ -20,7 +19,8 @@ interface Name {
   pending: { readonly result: Promise<LookupAddress[]>; readonly since: number } | null;
 }
 
-const names = new LRUCache<string, Name>({ max: MAX_NAMES });
+/** The least recently used name comes first. */
+const names = new Map<string, Name>();
 
 export interface LookupOptions {
   /** How long to wait for a name without usable addresses. */
@@ -41,7 +41,8 @@ export function lookupOptions(options: LookupOptions) {
 
 async function resolve(host: string, hints: number, options: LookupOptions): Promise<LookupAddress[]> {
   const name = names.get(host) ?? { known: null, pending: null };
-  names.set(host, name);
+  names.delete(host);
+  if (names.set(host, name).size > MAX_NAMES) names.delete(names.keys().next().value ?? host);
   const { known } = name;
   const now = performance.now();
   const isFresh = known !== null && now - known.at <= FRESH_MS;

@@ -30,7 +30,7 @@ import { DAMAGED, findOutage, type NodeState, type StateListener, StateTracker }
 import { PeerEvents } from './peer-events.ts';
 import { Proposals } from './proposals.ts';
 import { Proposer } from './proposer.ts';
-import { ReadBarriers } from './read-barriers.ts';
+import { ReadBarriers, unavailable } from './read-barriers.ts';
 import { StatusWatches } from './status-watches.ts';
 import { Storage } from './storage.ts';
 import { TurnLoop } from './turn-loop.ts';
@@ -497,8 +497,4 @@ export class Node {
     this.stop();
     this.#options.onFault(error);
   }
-}
-
-function unavailable(message: string): Promise<BarrierOutcome> {
-  return Promise.resolve({ type: 'unavailable', message });
 }

@@ -107,3 +107,8 @@ const NO_QUORUM = 'no leader with a quorum responded in time';
 function end(group: Group, message: string): void {
   for (const resolve of group.resolvers) resolve({ type: 'unavailable', message });
 }
+
+/** The outcome of a barrier that cannot begin. */
+export function unavailable(message: string): Promise<BarrierOutcome> {
+  return Promise.resolve({ type: 'unavailable', message });
+}
