@@ -181,7 +181,7 @@ export interface Silence {
     | 'noToken'
     | 'noTls'
     | 'noLink';
-  /** The error, or the id of the other node. */
+  /** The error, or the id of the other node. With `down` or `timeout`, it is the error of a DNS lookup. */
   readonly detail?: string;
   /** With `failed`: the member has said that its state is damaged, so it can't tell who may read its status. */
   readonly damage?: 'repairing' | 'quarantined';

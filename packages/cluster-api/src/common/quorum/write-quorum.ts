@@ -38,7 +38,8 @@ export function spareAmong<Id>(configs: readonly (readonly Id[])[], counts: (vot
 }
 
 /**
- * Returns how many voters may fail, whichever they are, while the cluster still accepts writes.
+ * Returns how many voters may fail, whichever they are, while the cluster still accepts writes. Returns -1 if these
+ * voters cannot accept writes even now.
  *
  * Any survivor may have the longest log, and must then be able to win an election. So the result is that of the best
  * group of voters in which even the worst connected voter keeps a majority.
@@ -47,7 +48,7 @@ export function faultToleranceOf<Id>({ configs, obstacleOf, isDamaged, misses }:
   // One report alone may be from before the other voter has started.
   const areCut = (a: Id, b: Id) => misses(a, b) && misses(b, a);
   const group = [...new Set(configs.flat())].filter((voter) => obstacleOf(voter) === null);
-  let tolerance = 0;
+  let tolerance = -1;
   while (group.length - 1 > tolerance) {
     const spares = group.map((a) => spareAmong(configs, (b) => group.includes(b) && !areCut(a, b)));
     const least = Math.min(...spares);

@@ -93,13 +93,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     else invited.push(invitedOf(member, record, { voter, leader }));
   }
   const spare = spareVoters({ asked, members }, ({ isWorking }) => isWorking);
-  const memberWith = (id: number) => members.find((member) => member.id === id);
-  const tolerance = faultToleranceOf({
-    configs,
-    obstacleOf: (id) => memberWith(id)?.obstacle ?? null,
-    isDamaged: (id) => memberWith(id)?.damage !== null,
-    misses: (from, to) => statusOf(from)?.links[to] === false,
-  });
+  const tolerance = toleranceAmong(members, configs);
   const reported = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;
   return {
     asked,
@@ -109,7 +103,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     voters: configs.at(-1) ?? [],
     isChanging: configs.length > 1,
     hasQuorum: spare >= 0,
-    faultTolerance: Math.min(reported, tolerance),
+    faultTolerance: Math.max(0, Math.min(reported, tolerance)),
   };
 }
 
@@ -123,6 +117,27 @@ export function spareVoters(
 ): number {
   const counted = new Set(members.filter(counts).map(({ id }) => id));
   return spareAmong(asked.membership_config.membership.configs, (id) => counted.has(id));
+}
+
+/** Returns the fault tolerance that these voters would have if only `members` ran. Negative if they have no quorum. */
+export function toleranceAmong(members: readonly Member[], configs: readonly (readonly number[])[]): number {
+  const memberWith = (id: number) => members.find((member) => member.id === id);
+  return faultToleranceOf({
+    configs,
+    obstacleOf: (id) => (memberWith(id) ?? { obstacle: 'unreachable' as const }).obstacle,
+    isDamaged: (id) => memberWith(id)?.damage !== null,
+    misses: (from, to) => memberWith(from)?.status?.links[to] === false,
+  });
+}
+
+/** Lists each pair of these members that both run, but have no link with each other. */
+export function describeCuts(members: readonly Member[]): string[] {
+  const running = members.filter(({ role }) => role !== 'quarantined');
+  return running.flatMap((a) =>
+    running
+      .filter((b) => a.id < b.id && a.status?.links[b.id] === false && b.status?.links[a.id] === false)
+      .map((b) => `node ${a.id} has no contact with node ${b.id}`),
+  );
 }
 
 type StatusSources = Pick<ClusterView, 'asked' | 'leader'>;

@@ -182,7 +182,9 @@ function isVoter(member: Member): boolean {
 }
 
 function bringBackRemedy(voters: readonly Member[]): string {
-  const down = voters.filter(({ noAnswer, isWorking }) => noAnswer?.cause === 'down' && !isWorking);
+  const down = voters.filter(
+    ({ noAnswer, isWorking }) => noAnswer?.cause === 'down' && !noAnswer.detail && !isWorking,
+  );
   const others = voters.filter((voter) => !down.includes(voter));
   return [
     ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),

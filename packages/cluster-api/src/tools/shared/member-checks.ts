@@ -172,6 +172,15 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     }),
   },
   {
+    // With these causes, only a failed lookup has a detail.
+    has: ({ noAnswer }) =>
+      (noAnswer?.cause === 'timeout' || noAnswer?.cause === 'down') && Boolean(noAnswer.detail),
+    describe: (affected, { asked }) => ({
+      fault: `node ${asked.id} can't resolve the name of ${affected.nodes}: ${detailsOf(affected, ({ noAnswer }) => noAnswer?.detail)}`,
+      remedy: `check the name servers of node ${asked.id}, and the DNS records of ${affected.nodes}. In Kubernetes, a pod has a record only while it exists`,
+    }),
+  },
+  {
     has: hasNoAnswerCause('timeout'),
     describe: (affected, { asked }) => ({
       fault: `node ${asked.id} gets no response from ${affected.nodes}`,

@@ -1,7 +1,9 @@
 import type { ClusterStatus, ComparedNode, Comparison, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
+import { MemberChanges } from '../../../src/tools/metadctl/cluster/member-changes.ts';
+import { formatStatus } from '../../../src/tools/metadctl/cluster/status-output.ts';
 import { isHealthy } from '../../../src/tools/metadctl/maintenance/known-cluster.ts';
-import { viewOf } from '../../../src/tools/shared/cluster-view.ts';
+import { toleranceAmong, viewOf } from '../../../src/tools/shared/cluster-view.ts';
 import { testCluster, warningsOf } from '../../../src/tools/shared/health.ts';
 
 // Each way in which a member can be unwell, and what health says. Node 1 leads, 2 and 3 follow, and 4 is a learner.
@@ -397,6 +399,14 @@ test.for<[string, Situation, Said]>([
     { leader: /node 1 is the leader, but node 2 can't open a connection/, connections: / => check DNS/ },
   ],
   [
+    'the name of a voter does not resolve',
+    gone(3, 'down', 'getaddrinfo ENOTFOUND n3'),
+    {
+      connections: /^node 1 can't resolve the name of node 3: .*ENOTFOUND n3 => check the name servers/,
+      failures: / => follow the advice for node 3/,
+    },
+  ],
+  [
     'only the node that is asked has no contact with a learner',
     { asked: 2, silent: { 4: { cause: 'down' } }, cut: [2, 4] },
     { connections: /^node 2 can't open a connection to node 4, although/ },
@@ -675,6 +685,24 @@ test('the advice for a stale learner mentions the snapshot that it is waiting fo
 test('no transfer is advised if all voters are slow', () => {
   expect(said({ all: slow('disk') })).toHaveProperty('warning slow');
   expect(JSON.stringify(said({ all: slow('disk') }))).not.toContain('transfer-leader');
+});
+
+test('two followers without contact are shown in the status, and have no quorum without the leader', async () => {
+  const statuses = IDS.map((id) => statusOf(id, { cut: [2, 3] }));
+  const view = viewOf(statusOf(1, { cut: [2, 3] }), statuses.slice(1));
+  expect(formatStatus(view, { output: 'table', showsAll: false, isWorking: true })).toMatch(
+    /^node 2 has no contact with node 3\nthe cluster stops if another voter fails$/m,
+  );
+  const without = (id: number) => view.members.filter((member) => member.id !== id);
+  expect([1, 2].map((id) => toleranceAmong(without(id), [[1, 2, 3]]))).toEqual([-1, 0]);
+  const cluster = {
+    members: async () => ({ asked: statuses[0], others: statuses.slice(1) }),
+    setVoters: () => expect.fail('the voters were changed'),
+  };
+  const changes = new MemberChanges({ client: { cluster }, signal: new AbortController().signal } as never);
+  await expect(changes.remove(1)).rejects.toThrow(
+    /would stop the cluster.*node 2 has no contact with node 3/,
+  );
 });
 
 test('no restore is advised while a member confirms a quorum', () => {

@@ -22,13 +22,7 @@ const PONG_CHECK_MS = 20;
 const MAX_STATUS_BYTES = 256 * 1024;
 
 /** The connection errors that mean that nothing is listening at the address. */
-const DOWN: ReadonlySet<unknown> = new Set([
-  'ECONNREFUSED',
-  'ECONNRESET',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'ENOTFOUND',
-]);
+const DOWN: ReadonlySet<unknown> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH', 'ENETUNREACH']);
 
 /** Has the reason, from `servingOf`, for which a damaged node refuses a request. */
 export const SERVING_HEADER = 'X-Metad-Serving';
@@ -209,6 +203,7 @@ async function readStatus(
   } catch (error) {
     if (error instanceof HeadersTimeoutError || signal.aborted) return { cause: 'timeout' };
     if (Object(error).code === 'EAI_AGAIN') return { cause: 'timeout', detail: printable(reasonOf(error)) };
+    if (Object(error).code === 'ENOTFOUND') return { cause: 'down', detail: printable(reasonOf(error)) };
     const isDown = error instanceof Error && 'code' in error && DOWN.has(error.code);
     return isDown ? { cause: 'down' } : { cause: 'failed', detail: printable(reasonOf(error)) };
   }

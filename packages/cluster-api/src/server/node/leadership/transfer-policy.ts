@@ -144,7 +144,7 @@ export class TransferPolicy {
   async transfer(to: NodeId): ReturnType<Node['transferLeadership']> {
     const { node, logger } = this.#options;
     const objection = node.state.leader === node.id ? this.#findObjection(to, node.status()) : null;
-    if (objection?.cause === 'cutsOff')
+    if (objection?.cause === 'cutsOff' || objection?.cause === 'cutsOffInvited')
       logger.warn(`transferring the leadership to node ${to}, although ${objection.text}`);
     const outcome = await node.transferLeadership(to);
     if (outcome !== 'timedOut') return outcome;

@@ -103,7 +103,7 @@ export class VoterConditions {
       isDamaged: (voter) => this.isDamaged(voter),
       misses: (from, to) => this.misses(from, to),
     });
-    return Math.min(own, this.#reported.get(status.leader)?.faultTolerance ?? own);
+    return Math.max(0, Math.min(own, this.#reported.get(status.leader)?.faultTolerance ?? own));
   }
 
   isDamaged(voter: NodeId): boolean {

@@ -3,6 +3,7 @@ import { readNodeAddress } from '../../../common/values/address.ts';
 import {
   type ClusterView,
   countsForWrites,
+  describeCuts,
   describeObstacles,
   describeTolerance,
   hasCaughtUp,
@@ -11,6 +12,7 @@ import {
   isStuck,
   listNodes,
   type Member,
+  toleranceAmong,
 } from '../../shared/cluster-view.ts';
 import { findNonMemberFault } from '../../shared/health.ts';
 import { checkMembers, NOT_CAUGHT_UP, STATUS_HIDDEN } from '../../shared/member-checks.ts';
@@ -347,6 +349,9 @@ function findDanger({ members, voters: present }: ClusterView, voters: readonly 
   if (2 * unreachable.length >= voters.length)
     return `a quorum of the remaining voters needs ${listNodes(unreachable)}, which can't be reached; start or replace each unreachable voter first`;
   const counts = (id: number) => members.some((member) => member.id === id && countsForWrites(member));
+  const cuts = describeCuts(members.filter(({ id }) => voters.includes(id)));
+  if (cuts.length > 0 && toleranceAmong(members, [voters]) < 0)
+    return `too few of the remaining voters reach each other: ${cuts.join(', and ')}; fix the network first`;
   // If too many disks are full already, their voters must be replaceable one by one.
   if (spareAmong([voters], counts) >= Math.min(0, spareAmong([present], counts))) return null;
   return `too few of the remaining voters could store writes: ${describeObstacles(missing)}; run metadctl check health, and fix that first`;

@@ -1,5 +1,7 @@
 import {
   type ClusterView,
+  describeCuts,
+  describeObstacles,
   describeTolerance,
   findPreferredVoter,
   isInvited,
@@ -83,6 +85,9 @@ function tableOf(
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
   const slow = members.filter((member) => slownessOf(member) !== null);
+  const late = view.members.filter(
+    ({ isVoter, obstacle }) => isVoter && (obstacle === 'snapshot' || obstacle === 'behind'),
+  );
   const passedOver = findPassedOver(view).map(({ fault }) => fault);
   const isOutranked = findPreferredVoter(members, view.leader) !== undefined;
   const backup = lastBackupOf(view);
@@ -104,6 +109,8 @@ function tableOf(
     ...(view.asked.feature_level < COMPARISON_LEVEL ? [] : [`last comparison: ${describeComparison(view)}`]),
     ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
     ...backupPlacesOf(view).map((place) => `  in ${printable(place.name)}: ${describePlace(place)}`),
+    ...describeCuts(view.members.filter(({ isVoter }) => isVoter)),
+    ...(late.length > 0 ? [describeObstacles(late)] : []),
     ...(isWorking ? [describeTolerance(view)] : []),
   ].join('\n');
 }

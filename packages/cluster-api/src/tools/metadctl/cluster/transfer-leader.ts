@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
-import { findPreferredVoter } from '../../shared/cluster-view.ts';
+import { findPreferredVoter, listNodes } from '../../shared/cluster-view.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
@@ -71,6 +71,14 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
         if (slowNote)
           warn(
             `node ${next} has a ${slowNote}, so it will transfer the leadership to a faster voter, unless avoid_slow_leader is false. After a recent automatic transfer, that can take up to 8 minutes`,
+          );
+        const former = view?.members.find((member) => member.id === last)?.status;
+        const cutOff = [...(view?.members ?? []), ...(view?.invited ?? [])].filter(
+          (member) => former?.links[member.id] === true && leader?.status?.links[member.id] === false,
+        );
+        if (cutOff.length > 0)
+          warn(
+            `node ${next} has no contact with ${listNodes(cutOff)}, which will get no more writes. Fix the network, or run metadctl transfer-leader ${last}`,
           );
         const preferred = view && findPreferredVoter(view.members, leader?.status ?? null);
         if (preferred)

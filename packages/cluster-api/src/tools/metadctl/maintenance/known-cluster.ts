@@ -4,11 +4,10 @@ import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import {
   type ClusterView,
-  countsForWrites,
   hasCaughtUp,
   isStuck,
   listNodes,
-  spareVoters,
+  toleranceAmong,
 } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
 import { rethrowWith, withFlags } from '../bootstrap/advice.ts';
@@ -243,7 +242,10 @@ export class KnownCluster {
     const isNeeded = (view: ClusterView) =>
       view.voters.length > 1 &&
       view.voters.includes(id) &&
-      spareVoters(view, (one) => one.id !== id && countsForWrites(one) && isHealthy(view, one.id)) < 0;
+      toleranceAmong(
+        view.members.filter((one) => one.id !== id && isHealthy(view, one.id)),
+        view.asked.membership_config.membership.configs,
+      ) < 0;
     const needed = `node ${id} is needed for the quorum`;
     const giveUp = (obstacle: string) =>
       obstacle === needed
