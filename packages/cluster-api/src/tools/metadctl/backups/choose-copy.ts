@@ -1,5 +1,5 @@
-import { type SnapshotManifest, StateDatabase, version } from '@metad/kv-store';
-import { findDifferences, type Survivor } from '@metad/kv-store/internal';
+import type { SnapshotManifest } from '@metad/kv-store';
+import { findDifferences, hasWriteOf, type Survivor } from '@metad/kv-store/internal';
 import { voters } from '@metad/raft-core';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 
@@ -18,13 +18,14 @@ export interface Copy extends Survivor {
 
 /**
  * How a copy relates to the newest copy:
- * - `older`: the newest copy, or another copy in the list, has all its writes.
+ * - `older`: the newest copy has all its writes.
+ * - `repeated`: an earlier copy in the list has the same other writes.
  * - `tooOld`: the history of the newest copy does not reach back to it.
  * - `unconfirmed`: it has other writes, but it does not know them to be committed, or it is not trusted.
  * - `diverged`: it has other committed writes.
  * - `inconsistent`: it has no other writes, but different rows, so one of the two copies is damaged.
  */
-export type Relation = 'older' | 'tooOld' | 'unconfirmed' | 'diverged' | 'inconsistent';
+export type Relation = 'older' | 'repeated' | 'tooOld' | 'unconfirmed' | 'diverged' | 'inconsistent';
 
 export interface Choice {
   readonly newest: Copy;
@@ -54,13 +55,13 @@ export function chooseCopy(copies: readonly Copy[]): Choice {
   for (const copy of rest) {
     const relation = relate(copy, newest);
     const isCovered = (one: Copy) =>
-      others.get(one) === relation && !one.doubt && hasWrite(one, copy, copy.manifest.version);
-    const isRepeated = relation !== 'inconsistent' && [...others.keys()].some(isCovered);
-    others.set(copy, isRepeated ? 'older' : relation);
+      others.get(one) === relation && !one.doubt && hasWriteOf(one.file, copy.file, copy.manifest.version);
+    const isRepeated = !['older', 'inconsistent'].includes(relation) && [...others.keys()].some(isCovered);
+    others.set(copy, isRepeated ? 'repeated' : relation);
   }
   const all = [...voters(newest.manifest.meta.membership)];
   const unseen = all.filter(
-    (id) => !copies.some((one) => one.node === id && !one.isLogDamaged && !one.doubt),
+    (id) => !copies.some((one) => one.node === id && !one.isLogDamaged && !one.hasNoWal && !one.doubt),
   );
   return { newest, others, unseenVoters: 2 * unseen.length > all.length ? unseen : [] };
 }
@@ -79,26 +80,12 @@ function byPreference(a: Copy, b: Copy): number {
 }
 
 function relate(copy: Copy, newest: Copy): Relation {
-  const isContained = hasWrite(newest, copy, copy.manifest.version);
+  const isContained = hasWriteOf(newest.file, copy.file, copy.manifest.version);
   if (isContained === null) return copy.hasLostWrites ? 'diverged' : 'tooOld';
   if (copy.doubt !== null) return isContained ? 'older' : 'unconfirmed';
   if (isContained)
     return findDifferences([copy.file, newest.file], 0).counts.none > 0 ? 'inconsistent' : 'older';
-  return hasWrite(newest, copy, copy.committedVersion) && !copy.hasLostWrites ? 'unconfirmed' : 'diverged';
-}
-
-/** Whether `one` has the write that created this version of `other`. Null if a history does not reach back that far. */
-function hasWrite(one: Copy, other: Copy, at: number): boolean | null {
-  if (at === 0) return true;
-  if (at > one.manifest.version) return false;
-  const [mine, theirs] = [one, other].map(({ file }) => {
-    const state = StateDatabase.open(file);
-    try {
-      const [write] = state.read((view) => view.history({ before: version(at), limit: 1 }));
-      return write?.version === at ? `${write.time} ${write.author}` : null;
-    } finally {
-      state.close();
-    }
-  });
-  return mine && theirs ? mine === theirs : null;
+  return hasWriteOf(newest.file, copy.file, copy.committedVersion) && !copy.hasLostWrites
+    ? 'unconfirmed'
+    : 'diverged';
 }
