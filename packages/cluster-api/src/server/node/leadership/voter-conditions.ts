@@ -105,7 +105,7 @@ export class VoterConditions {
       isDamaged: (voter) => this.isDamaged(voter),
       misses: (from, to) => this.misses(from, to),
     });
-    return Math.min(own, this.#reported.get(status.leader)?.faultTolerance ?? own);
+    return Math.max(0, Math.min(own, this.#reported.get(status.leader)?.faultTolerance ?? own));
   }
 
   /** Whether a voter stores entries but cannot lead, because its state is damaged or locked. */
