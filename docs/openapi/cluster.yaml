@@ -35,6 +35,10 @@ components:
         last_log_index:
           type: integer
           minimum: 0
+        last_log_term:
+          type: integer
+          minimum: 0
+          description: The term of the last entry in the log
         last_applied:
           type:
             - object
@@ -238,6 +242,13 @@ components:
             - string
             - "null"
           description: Why the node can't sync its Raft log to disk
+        state_locked:
+          type: boolean
+          description: Whether another process holds the write lock of the node's state database, so that the node applies nothing
+        blocked_wal_bytes:
+          type: integer
+          minimum: 0
+          description: The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0
         delays_ms:
           type: object
           properties:
@@ -662,7 +673,7 @@ components:
             cause:
               type: string
               maxLength: 64
-              description: "`deletedFile`: the data was intact, but the database file had been deleted"
+              description: "`deletedFile`: the data was intact, but the database file had been deleted. `lostWrites`: the snapshot from the leader was missing writes of this node"
             kept_file:
               type:
                 - string
@@ -782,6 +793,7 @@ components:
         - current_term
         - current_leader
         - last_log_index
+        - last_log_term
         - last_applied
         - membership_config
         - heartbeat
@@ -807,6 +819,8 @@ components:
         - serving
         - stale
         - sync_fault
+        - state_locked
+        - blocked_wal_bytes
         - delays_ms
         - slow
         - round_trips_ms
