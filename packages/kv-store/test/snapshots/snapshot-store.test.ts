@@ -132,11 +132,13 @@ test('a received snapshot becomes the state, and the log starts after it', () =>
   const reopened = openStore(directory);
   expect(reopened.initialState()).toMatchObject({ compacted: { index: 31 }, lastLog: { index: 32 } });
   expect(reopened.state.version).toBe(31);
+  // The leader never had the follower's two writes, so the replaced state is kept.
+  expect(reopened.lastRepair).toMatchObject({ cause: 'lostWrites' });
   expect(
     readdirSync(directory)
       .filter((name) => name.endsWith('.db'))
       .sort(),
-  ).toEqual(['log.db', 'state-2.db']);
+  ).toEqual(['damaged-state.db', 'log.db', 'state-2.db']);
   reader.closeSync();
 });
 
