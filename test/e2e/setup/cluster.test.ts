@@ -254,3 +254,18 @@ test("a lost pki is made anew by the manual's recipe", LONG, async () => {
   await site.expectWorking(['10.0.0.1', '10.0.0.2']);
   expect(existsSync(site.lab.path(OPERATOR, 'home/pki/ca.key'))).toBe(true);
 });
+
+test('a renewal after a CA rotation gives a learner a new key', LONG, async () => {
+  const site = await InstalledSite.open('10.0.0.1');
+  await site.ok(`metadctl cluster add-learner 10.0.0.6 ${PACKAGE}`);
+  const learnerKey = () => site.lab.read('10.0.0.6', 'etc/metad/learner.key');
+  const old = learnerKey();
+  const etc = site.lab.path('10.0.0.1', 'etc/metad');
+  await site.ok(`metadctl cert ca --dir pki-new; metadctl cert node --dir pki-new --id 1 --address 10.0.0.1
+    cp pki-new/node-1.* pki-new/ca.crt ${etc}; cp -rn pki/* pki-new/ || true; rm -r pki; mv pki-new pki`);
+  await site.lab.ok('10.0.0.1', 'systemctl reload metad');
+  await site.ok('metadctl status --wait; metadctl cluster renew');
+  expect(learnerKey()).not.toBe(old);
+  expect(await site.ok('ls pki')).not.toContain('replaced');
+  await site.ok('metadctl cluster renew');
+});

@@ -81,7 +81,15 @@ export class KeyDirectory {
 
   /** The address under which a learner's private key is here. An untrusted learner can fake its settings, but not that key. */
   addressOfLearner(key: string): string | undefined {
-    return [...this.learnerKeys()].find(([, one]) => one.trim() === key.trim())?.[0];
+    const keysAt = (address: string) => [`learner-${address}.key`, replacedKeyOf({ address })];
+    const isKey = (name: string) => this.has(name) && this.read(name).trim() === key.trim();
+    return [...this.learnerKeys().keys()].find((address) => keysAt(address).some(isKey));
+  }
+
+  /** Call this once the holder's machine has its current key. */
+  forgetReplacedKey(holder: Holder): void {
+    if (isInvited(holder) && this.has(replacedKeyOf(holder)))
+      this.#writing(() => removeDurably(this.#pathToChange(replacedKeyOf(holder))));
   }
 
   /** Whether a certificate has its key, is of this CA and not of one from before a rotation, and has not expired. */
@@ -141,7 +149,8 @@ export class KeyDirectory {
   /**
    * Issues a new certificate if `renewal` is given, or if the current one does not fit the holder's address or expires
    * soon. It keeps the names and the key, so a machine can swap the certificate in one step. It also keeps the names of
-   * `inUse`, the machine's own pair, if this CA has signed that certificate.
+   * `inUse`, the machine's own pair, if this CA has signed that certificate. After a rotation of the CA, a learner gets a
+   * new key, because the theft of its key may be the reason for the rotation.
    */
   async certify(
     holder: Holder,
@@ -168,11 +177,16 @@ export class KeyDirectory {
       const listed = [present, own].map((one) => one?.subjectAltName).join(', ');
       const names = [...new Set(listed.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w.:*-]+/g))];
       const addresses = [holder.address, ...names.map((one) => (isIP(one) === 6 ? hostAddress(one) : one))];
-      const options = { addresses, key, days: renewal?.days };
+      const [authority] = this.authorities();
+      const isRotated = isInvited(holder) && !(present && authority && isSignedBy(present, authority));
+      const options = { addresses, key: isRotated ? undefined : key, days: renewal?.days };
       const made = await (isInvited(holder)
         ? issueServer(readAuthority(this.path), options)
         : issueNode(readAuthority(this.path), { ...options, id: nodeId(holder.id) }));
-      if (key === undefined)
+      // The old key identifies the learner's machine until that machine has the new key.
+      if (isRotated && key !== undefined && !this.has(replacedKeyOf(holder)))
+        this.write(replacedKeyOf(holder), this.read(`${name}.key`));
+      if (options.key === undefined)
         this.write(`${name}.key`, String(made.key.export({ type: 'pkcs8', format: 'pem' })));
       this.write(`${name}.crt`, made.certificate.toString());
     }
@@ -290,6 +304,10 @@ export function lackOfKeys(path: string): CommandError {
 
 function nameOf(holder: Holder): string {
   return isInvited(holder) ? `learner-${holder.address}` : `node-${holder.id}`;
+}
+
+function replacedKeyOf({ address }: Pick<Holder, 'address'>): string {
+  return `learner-${address}.key.replaced`;
 }
 
 export function unlessFailed<T>(read: () => T): T | undefined {

@@ -88,6 +88,7 @@ export class InstalledNode {
     const { certificate, key } = keys.pairOf(holder);
     await this.machine.write(this.pairFiles.key, key, NODE_SECRET);
     await this.machine.write(this.pairFiles.certificate, certificate, ['metad:metad', '644']);
+    keys.forgetReplacedKey(holder);
   }
 
   /** Throws a CommandError unless the node would start with them. A node must not be able to change them. */
