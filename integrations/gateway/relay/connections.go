@@ -129,7 +129,7 @@ func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
 // dialFor opens a connection, and reserves it for the request. If that fails, the requests that wait for the same dial get the
 // error too, unless the cause is that this request was cancelled.
 func (p *pool) dialFor(ctx context.Context, r *request, own *pendingDial, l *limits, guestLimit *bucket) (*nodeConn, error) {
-	conn, err := p.dial(ctx, l)
+	conn, err := p.dial(ctx, l, l.dialTimeout)
 	if guestLimit != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 		guestLimit.charge(handshakeCost)
 	}
@@ -154,7 +154,25 @@ func (p *pool) dialFor(ctx context.Context, r *request, own *pendingDial, l *lim
 	return conn, err
 }
 
-func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
+// connect opens a connection unless there is a usable one, and waits longer for its handshake than a request can.
+func (p *pool) connect(ctx context.Context, l *limits) error {
+	p.mutex.Lock()
+	isConnected := slices.ContainsFunc(p.conns, func(conn *nodeConn) bool { return !conn.isRetired && conn.Err() == nil })
+	p.mutex.Unlock()
+	if isConnected {
+		return nil
+	}
+	conn, err := p.dial(ctx, l, l.slowProbeTimeout)
+	if err != nil {
+		return err
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.conns, p.usesHTTP1 = append(p.conns, conn), !conn.isHTTP2
+	return nil
+}
+
+func (p *pool) dial(ctx context.Context, l *limits, timeout time.Duration) (*nodeConn, error) {
 	// Drop the connection if packets stay unacknowledged. The kernel of a slow or hung node still acknowledges them, so
 	// silence means that the network path is lost, or that a firewall has forgotten the connection.
 	limitUnacknowledged := func(_, _ string, socket syscall.RawConn) error {
@@ -162,7 +180,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(l.dialTimeout.Milliseconds()))
 		})
 	}
-	dialed, err := p.dialTLS(ctx, &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged})
+	dialed, err := p.dialTLS(ctx, &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged}, timeout)
 	if err != nil {
 		// Go exports no error type for a TLS alert from the peer. Alert 120 is no_application_protocol.
 		if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Err.Error() == tls.AlertError(120).Error() {
@@ -205,8 +223,8 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 }
 
 // dialTLS may use an old address of the node, because TLS verifies the node before the gateway sends its credential.
-func (p *pool) dialTLS(ctx context.Context, dialer *net.Dialer) (*tls.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialer.Timeout)
+func (p *pool) dialTLS(ctx context.Context, dialer *net.Dialer, timeout time.Duration) (*tls.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	plain, err := names.Dial(ctx, dialer, p.address)
 	if err != nil {

@@ -226,6 +226,18 @@ func TestAConnectionOnWhichProbesGetNoAnswerIsReplaced(t *testing.T) {
 	until(t, "a second connection", func() bool { return r.metrics.handshakes.Load() > 1 })
 }
 
+func TestANodeWhoseHandshakesOutlastAProbeIsReachedAgain(t *testing.T) {
+	nodes := startNodes(t, "a", "b")
+	r := newRelay(t, nodes...)
+	r.limits.probeTimeout = 50 * time.Millisecond
+	nodes[1].TLS.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		time.Sleep(10 * r.limits.probeTimeout)
+		return nil, nil
+	}
+	run(t, r)
+	untilStates(t, r, "current", "current")
+}
+
 func TestALateAnswerCountsIfNoOtherNodeIsUsable(t *testing.T) {
 	n := startNode(t, "a", protocol)
 	r := newRelay(t, n)

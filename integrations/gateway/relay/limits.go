@@ -28,7 +28,7 @@ type limits struct {
 	ackInterval time.Duration
 	// The maximum time that a node may add to probeInterval.
 	maxExtraPause time.Duration
-	// How long a probe may take while no other node is much faster.
+	// How long a probe may take while no other node is much faster, and a handshake with a node that has not responded.
 	slowProbeTimeout time.Duration
 	// downGrace is how long a node must be down before it is reported. clusterGrace is how long the cluster in use may be
 	// without a current voter before the gateway switches to a cluster with a lower version.

@@ -224,14 +224,19 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, r.report.Load()), timeout)
 	r.sendWanted(ctx, n, status)
 	switch {
-	case IsDenied(err) || errors.Is(err, errNoGateways):
-		return probeResult{health: refusing, problem: err.Error()}
 	case err != nil:
-		return probeResult{health: down, problem: err.Error()}
+		return failedProbe(err)
 	case isDraining:
 		return probeResult{health: draining, status: &status}
 	}
 	return resultOf(status)
+}
+
+func failedProbe(err error) probeResult {
+	if IsDenied(err) || errors.Is(err, errNoGateways) {
+		return probeResult{health: refusing, problem: err.Error()}
+	}
+	return probeResult{health: down, problem: err.Error()}
 }
 
 func resultOf(status Status) probeResult {
@@ -294,6 +299,14 @@ func signal(channel chan<- struct{}) {
 func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	// A busy node accepts connections slowly, in the order of their arrival. If each probe gave up its connection after
+	// probeTimeout, the gateways would keep returning to the end of that queue, and the node would serve only abandoned
+	// handshakes. The node is already marked as down, so this wait delays no failover.
+	if n.lastProbe.problem == errSilent.Error() {
+		if err := n.connect(ctx, &r.limits); err != nil {
+			return failedProbe(normalizeError(ctx, err))
+		}
+	}
 	results := make(chan probeResult, 1)
 	go func() { results <- r.probe(ctx, n, r.limits.slowProbeTimeout) }()
 	result, _ := r.awaitHealth(n, results, 0)
