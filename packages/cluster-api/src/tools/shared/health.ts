@@ -87,17 +87,28 @@ export function findingOf(test: string, found: Fault | null): Finding {
 }
 
 /** Returns a fault if the queried node is no longer a member: it was removed, or left behind by a restore. */
-export function findNonMemberFault({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
+export function findNonMemberFault(view: ClusterView): Fault | null {
+  const { id, removed, left_behind } = view.asked;
   if (left_behind)
     return {
       fault: `node ${id} is left over from an earlier cluster: the nodes that it knows as voters now belong to a different cluster, for example after a restore`,
       remedy: `start node ${id} with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then run metadctl member add ${id} ADDRESS against a voter of the new cluster`,
     };
-  if (!removed) return null;
+  if (!removed && !hasMissedRemoval(view)) return null;
   return {
     fault: `node ${id} was removed from the cluster`,
     remedy: `specify a current member in --endpoints. Stop node ${id}, or add it again with metadctl member add`,
   };
+}
+
+/** Whether the queried node has lost its leader, and the newest membership of the current members omits it. */
+function hasMissedRemoval({ asked, members }: ClusterView): boolean {
+  if (asked.current_leader !== null || asked.state === 'Shutdown') return false;
+  const current = members.flatMap(({ status }) => (status?.stale === false ? status.membership_config : []));
+  const indexOf = ({ log_id }: typeof asked.membership_config) => log_id?.index ?? 0;
+  const [newest] = current.sort((a, b) => indexOf(b) - indexOf(a));
+  if (newest === undefined || indexOf(newest) < indexOf(asked.membership_config)) return false;
+  return !(asked.id in newest.membership.nodes);
 }
 
 /** Returns a fault if no leader has given its status. */

@@ -708,6 +708,27 @@ test('two followers without contact are shown in the status, and have no quorum 
   );
 });
 
+test('a node without a leader was removed if a current member has a later membership without it', () => {
+  const membershipAt = (index: number, ids: number[]) => {
+    const membership = { configs: [[1, 2, 3]], nodes: byId((id) => ({ addr: `n${id}:1` }), ids) };
+    return { membership_config: { log_id: { index }, membership } } as Report;
+  };
+  const verdict = (others: Report) =>
+    said({
+      asked: 4,
+      ...gone(1, 'down'),
+      all: others,
+      ...reporting(4, { ...LEADERLESS, ...membershipAt(5, IDS) }),
+    }).leader;
+  expect(verdict(membershipAt(6, [1, 2, 3]))).toMatch(/^node 4 was removed/);
+  for (const others of [
+    membershipAt(6, IDS),
+    membershipAt(4, [1, 2, 3]),
+    { ...membershipAt(6, [1, 2, 3]), stale: true },
+  ])
+    expect(verdict(others)).toMatch(/^node 4 finds no leader/);
+});
+
 test('no restore is advised while a member confirms a quorum', () => {
   expect(JSON.stringify(said(TWO_DEAD))).not.toContain('restore');
   expect(said({ ...TWO_DEAD, all: LEADERLESS }).writes).toContain('restore');

@@ -121,7 +121,7 @@ export class Comparisons {
   }
 
   get last(): Comparison | null {
-    return this.#last?.describe() ?? null;
+    return this.#last?.describe(this.#options.node.status().membership.membership) ?? null;
   }
 
   /** The newest consistency check that produced a verdict about this node's current rows. */

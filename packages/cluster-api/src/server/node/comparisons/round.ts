@@ -78,10 +78,14 @@ export class Round {
     return [...new Set(ofVoters.map(([, { release }]) => release))].sort();
   }
 
-  describe(): Comparison {
-    const { index, time, trusted } = this.start;
+  /** A member that has another data directory in `current` is shown as absent, because the checked rows are gone. */
+  describe(current = this.start.membership): Comparison {
+    const { index, time, trusted, membership } = this.start;
     const { result, nodes } = this.verdict;
     const described = [...nodes].map(([node, verdict]) => {
+      const [checked, present] = [membership, current].map((one) => one.nodes.get(node)?.instance);
+      if (checked && present && checked !== present)
+        return [node, { verdict: 'absent', hash: null, unconfirmed_copy_of: null }];
       const { hash = ABSENT, copyOf = null } = this.reports.get(node) ?? {};
       return [
         node,

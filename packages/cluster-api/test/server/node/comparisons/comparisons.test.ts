@@ -18,7 +18,10 @@ class World {
 
   constructor(size: number, { intervalMs = 6 * HOUR, level = 6 } = {}) {
     const ids = Array.from({ length: size }, (_, at) => nodeId(at + 1));
-    this.membership = { configs: [ids.slice(0, 3)], nodes: new Map(ids.map((id) => [id, { addr: '' }])) };
+    this.membership = {
+      configs: [ids.slice(0, 3)],
+      nodes: new Map(ids.map((id) => [id, { addr: '', instance: 'first' }])),
+    };
     for (const id of ids) this.nodes.set(id, new FakeNode(this, id, intervalMs, level));
   }
 
@@ -113,6 +116,21 @@ test('each node is compared within a minute of its start, and many starts share 
     expect(world.node(id).comparisons.last?.nodes[id]?.verdict).toBe('agrees');
   }
   expect(world.comparedAt.length).toBeLessThanOrEqual(3);
+});
+
+test('a member that was rebuilt does not inherit the verdict on its old data directory', async () => {
+  const world = new World(3);
+  world.node(3).hash = 'wrong';
+  await world.start(1, 2, 3);
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  const { comparisons, state } = world.node(1);
+  expect(comparisons.last?.nodes[3]).toMatchObject({ verdict: 'outvoted', hash: 'wrong' });
+  const nodes = new Map(world.membership.nodes).set(nodeId(3), { addr: '', instance: 'second' });
+  state.membership.membership = { ...world.membership, nodes };
+  expect(comparisons.last?.nodes).toMatchObject({
+    2: { verdict: 'agrees' },
+    3: { verdict: 'absent', hash: null },
+  });
 });
 
 test('comparisons repeat within the interval, one for all nodes', async () => {
