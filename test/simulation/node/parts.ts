@@ -213,7 +213,10 @@ export class Parts {
           membership: this.node.status().committedMembership.logId,
         }),
         admit: (peer) => admitPeer(identity, peer, this.node.status()),
-        receive: (messages) => this.node.receive(messages),
+        receive: (messages, from) => {
+          this.node.peerEvents.admitted(from.membership);
+          return this.node.receive(messages);
+        },
         call: (call) => this.#leaderCalls.executeForwarded(call).finally(() => this.node.sendCommitIndex()),
         snapshot: (frame, channel) =>
           isSnapshotRequest(frame)

@@ -89,6 +89,7 @@ export class PeerGate {
       admit: (peer, direction) => this.#admit(peer, direction),
       receive: (messages, from) => {
         parts.self.adopt(from.cluster);
+        parts.node.peerEvents.admitted(from.membership);
         const problem = parts.node.receive(messages);
         if (problem === null) parts.peerDisks.receive(messages, from);
         return problem;

@@ -142,6 +142,11 @@ export class StateTracker {
     this.#removal.learn(without);
   }
 
+  /** See {@link Removal.learnAdmission}. */
+  learnAdmission(membership: LogId): void {
+    this.#removal.learnAdmission(membership);
+  }
+
   learnRefusal(reason: string): void {
     this.#refusal = reason;
     this.#noteRemoval();
@@ -258,8 +263,9 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
 /**
  * Finds out whether this node was removed from its cluster. Its own log can't tell: the log may be missing the entry
  * that removed the node, and a new node reads old memberships without itself. So a member must have refused this node,
- * by a committed membership that is not older than the committed membership that this node knows. A leader that sends
- * messages has added the node again. A lack of messages never means a removal: the node may be behind a partition.
+ * by a committed membership that is not older than the committed membership that this node knows, and is newer than
+ * that of each member that has admitted this node. A leader that sends messages has added the node again. A lack of
+ * messages never means a removal: the node may be behind a partition.
  *
  * A node is "left behind" when most of its voters belong to another cluster, for example after they were restored from
  * a backup. It is considered removed, too, because its data would never be current again.
@@ -267,6 +273,8 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
 export class Removal {
   /** The latest committed membership by which a member has refused this node. */
   #refusingMembership: LogId = ZERO_LOG_ID;
+  /** The latest membership that a member knew to be committed when it admitted this node. */
+  #admittingMembership: LogId = ZERO_LOG_ID;
   /** The members at whose addresses another cluster has responded, since this node last had a leader. */
   readonly #membersOfOtherCluster = new Set<NodeId>();
   #isLeftBehind = false;
@@ -285,6 +293,11 @@ export class Removal {
     if (compareLogId(without, this.#refusingMembership) > 0) this.#refusingMembership = without;
   }
 
+  /** A member has admitted this node while `membership` was committed, so only a later membership can remove this node. */
+  learnAdmission(membership: LogId): void {
+    if (compareLogId(membership, this.#admittingMembership) > 0) this.#admittingMembership = membership;
+  }
+
   /** Whether this node is considered removed, given its current leader and committed membership. */
   isRemoved({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
     if (leader !== null && this.#membersOfOtherCluster.size > 0) this.#membersOfOtherCluster.clear();
@@ -294,7 +307,8 @@ export class Removal {
       this.#membersOfOtherCluster.size > 0 &&
       committedMembership.membership.configs.some(areMostlyOfOtherCluster);
     if (this.#isLeftBehind) return true;
-    if (this.#refusingMembership.index === 0 || leader !== null) return false;
+    if (leader !== null || compareLogId(this.#refusingMembership, this.#admittingMembership) <= 0)
+      return false;
     return compareLogId(this.#refusingMembership, committedMembership.logId) >= 0;
   }
 }

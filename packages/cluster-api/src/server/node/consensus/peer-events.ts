@@ -24,6 +24,11 @@ export class PeerEvents {
     this.#loop.enter(() => this.#state.learnRemoval(without));
   }
 
+  /** Messages have arrived on a link at whose handshake the peer knew this committed membership. */
+  admitted(membership: LogId): void {
+    this.#state.learnAdmission(membership);
+  }
+
   /**
    * The cluster has refused this node, which is an invited learner (an untrusted read replica), and its links are
    * closed.

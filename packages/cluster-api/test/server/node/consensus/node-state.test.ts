@@ -46,6 +46,20 @@ test('a node that was added again is a member', () => {
   expect(removal.isRemoved(position(at(7))), 'it knows a later membership').toBe(false);
 });
 
+test('a joining node ignores a refusal by a membership from before its addition', () => {
+  const removal = new Removal();
+  removal.learnAdmission(at(8));
+  removal.learnAdmission(at(2));
+  for (const stale of [at(6), at(8)]) {
+    removal.learn(stale);
+    expect(removal.isRemoved(position(at(5)))).toBe(false);
+  }
+  removal.learn(at(10));
+  expect(removal.isRemoved(position(at(5))), 'it was removed before it had caught up').toBe(true);
+  removal.learnAdmission(at(10));
+  expect(removal.isRemoved(position(at(5))), 'it was added again').toBe(false);
+});
+
 test('only a read barrier that began after it ends a refusal, not a leader that may be stale', async () => {
   const barriers: (() => void)[] = [];
   const tracker = new StateTracker({
