@@ -283,4 +283,13 @@ test.for<[string, () => Step]>([
     expect((await run(revoke, key)).headers['idempotency-replayed']).toBe('true');
     expect(await read(list)).toBe(before);
   }
+  // The state stores the idempotency keys of a named credential in another form.
+  const { token } = json(await run(['PUT /v1/credentials/ops', { scopes: { admin: true } }])) as {
+    token: string;
+  };
+  const headers = { Authorization: `Bearer ${token}`, 'Idempotency-Key': randomUUID() };
+  const revokeAsOps = () =>
+    send({ port: cluster.node(1).ports.manage, method: 'DELETE', path: `/v1/${name}`, headers });
+  expect((await revokeAsOps()).status).toBe(200);
+  expect((await revokeAsOps()).headers['idempotency-replayed']).toBe('true');
 });

@@ -20,7 +20,7 @@ export function admitWrite(
  * Returns the idempotency key as the state stores it. Each credential has its own keys, so that one credential can
  * neither block nor replay the writes of another.
  */
-function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
+export function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
   if (name === null || key === '' || !view.separatesKeys()) return key;
   const ownKey = `credential:${hash('sha256', `${name} ${key}`, 'base64url')}`;
   // This may be a retry of a write from before the feature level rose, when all credentials shared their keys. If the

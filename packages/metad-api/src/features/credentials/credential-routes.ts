@@ -32,7 +32,13 @@ import {
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
-import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import {
+  confirmRepeat,
+  requestKeyOf,
+  WRITE_HEADERS,
+  WRITE_RESPONSES,
+  write,
+} from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { clusterTimeOf } from '../../core/replica.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -223,7 +229,9 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
       .read(credentialsIn)
       .filter(({ credential }) => credential.name === name);
     const requestKey = requestKeyOf(c, query.keep);
-    if (credentialsOfName.length === 0 && !parts.feed.read((view) => view.request(requestKey)))
+    const confirmation = confirmRepeat(c, requestKey, parts);
+    if (confirmation !== null) return confirmation;
+    if (credentialsOfName.length === 0)
       return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
     const revoked = query.keep === undefined ? credentialsOfName : olderTokens(credentialsOfName);
     const settings = parts.feed.read((view) => removalOf(view, revoked));

@@ -12,7 +12,7 @@ import { HOST_TEXTS_LEVEL, HOSTS_LEVEL, levelOfOperations } from '@metad/kv-stor
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
-import { admitWrite } from '../../credentials/write-admission.ts';
+import { admitWrite, storedKeyOf } from '../../credentials/write-admission.ts';
 import { answerOf } from '../../http/answer.ts';
 import { UNDO_HEADER } from '../../http/headers.ts';
 import { type Checked, NOT_FOUND, ok, refuse } from '../../http/problem.ts';
@@ -59,6 +59,21 @@ export function requestKeyOf(c: PortContext, input: unknown = null): string {
   if (sentKey === undefined) return '';
   const request = [sentKey, identity.name, http.method, endpoint.basePath, path, input];
   return hash('sha256', JSON.stringify(request), 'base64url');
+}
+
+/**
+ * Confirms a request whose earlier attempt was applied, and returns null for a new request. A revocation needs this,
+ * because a repeated one no longer finds what it has revoked. The caller must have passed a read barrier.
+ */
+export function confirmRepeat(
+  c: PortContext,
+  requestKey: string,
+  parts: ManageParts,
+): Promise<Response> | null {
+  const earlier = parts.feed.read((view) => view.request(storedKeyOf(view, c.var.identity, requestKey)));
+  return earlier
+    ? write(c, { operations: [{ type: 'setSettings', settings: [] }], requestKey }, parts)
+    : null;
 }
 
 /** Picks the variables one by one, because `c.var` would copy all of them, and every write passes here. */

@@ -15,7 +15,13 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import {
+  confirmRepeat,
+  requestKeyOf,
+  WRITE_HEADERS,
+  WRITE_RESPONSES,
+  write,
+} from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { clusterTimeOf } from '../../../core/replica.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
@@ -246,8 +252,8 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
     const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
     const { keep } = c.req.valid('query');
     const requestKey = requestKeyOf(c, keep);
-    if (parts.feed.read((view) => view.request(requestKey)))
-      return write(c, { operations: [{ type: 'setSettings', settings: [] }], requestKey }, parts);
+    const confirmation = confirmRepeat(c, requestKey, parts);
+    if (confirmation !== null) return confirmation;
     if (keys.length === 0) return respond(c, noGateway(name));
     const revoked = keep === undefined ? keys : keys.slice(0, -1);
     const now = clusterTimeOf(parts.replica);
