@@ -159,6 +159,27 @@ describe('a leadership transfer', () => {
     await script.until('the preferred voter leads again', () => cluster.leader === preferred);
   });
 
+  test('waits until a preferred voter has passed its probation', async () => {
+    const scene = await start(1);
+    const { world, script, cluster, b: preferred } = scene;
+    await prefer(scene, preferred);
+    preferred.crash({ isPowerFailure: false });
+    await world.run(20 * SECOND);
+    preferred.start();
+    expect(await world.until(() => cluster.leader === preferred, 9 * SECOND)).toBe(false);
+    expect(scene.log()).toContain(`node ${preferred.id} has not been healthy for long enough`);
+    await script.until('the preferred voter leads again', () => cluster.leader === preferred);
+  });
+
+  test('to a specified voter that cuts off a member succeeds with a warning', async () => {
+    const { world, cluster, a, b, c, cut, transfer, log } = await start(1);
+    cut(b, c);
+    await world.run(5 * SECOND);
+    expect(await transfer(a, b)).toMatchObject({ type: 'done' });
+    expect(cluster.leader).toBe(b);
+    expect(log()).toContain(`although node ${b.id} has no contact with node ${c.id}`);
+  });
+
   test('returns ever later to a preferred voter whose disk stalls', async () => {
     const scene = await start(1);
     const { world, script, cluster, b: preferred } = scene;
@@ -199,7 +220,8 @@ describe('a leadership transfer', () => {
     const { node } = partsOf(b);
     const receive = node.receive.bind(node);
     node.receive = (messages) => receive(messages.filter(({ type }) => type !== 'timeoutNow'));
-    // The other voter is a worse target at first.
+    // The other voter is a worse target at first, because only that voter is on probation.
+    await world.run(10 * SECOND);
     const { transferPolicy } = partsOf(a);
     for (const leader of [c, a]) transferPolicy.observe(leader.id, new Map());
     await (reason === 'shutdown' ? settle(world, transferPolicy.leave()) : transfer(a, null));

@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import { describeObstacle } from '../../../common/quorum/write-quorum.ts';
 import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
+import { type Failure, MAX_PROBATION_MS, Probation } from './probation.ts';
 import type { VoterConditions } from './voter-conditions.ts';
 
 export interface TransferPolicyOptions {
@@ -37,18 +38,11 @@ const TOLERATED: Readonly<Record<TransferReason, Cause | null>> = {
   shutdown: 'unfit',
 };
 
-/** The backoff after a voter's first setback. It doubles with each further setback. */
-const FIRST_BACKOFF_MS = 10_000;
-/** The longest backoff. A leadership that ends sooner than this is a setback. */
-const MAX_BACKOFF_MS = 8 * 60_000;
-const FORGET_AFTER_MS = 2 * MAX_BACKOFF_MS;
-
-/** The failed transfers to a voter, and its short-lived leaderships. */
-interface Setbacks {
-  readonly count: number;
-  readonly lastAt: number;
-  readonly cause: 'failed' | 'unstable';
-}
+const FAILURES: Readonly<Record<Failure, string>> = {
+  unhealthy: 'has not been healthy for long enough',
+  lostLeadership: 'has lost the leadership early',
+  failedTransfer: 'has failed to take over',
+};
 
 /** What the pongs say about a voter, or this node's own figures. */
 export interface Preference {
@@ -60,8 +54,8 @@ export interface Preference {
 
 /** Decides which voters may get the leadership, whatever the reason of the transfer is. */
 export class TransferPolicy {
+  readonly probation = new Probation();
   readonly #options: TransferPolicyOptions;
-  readonly #setbacks = new Map<NodeId, Setbacks>();
   /** The last logged objection to each voter. */
   readonly #logged = new Map<NodeId, string>();
   #preferences: ReadonlyMap<NodeId, Preference> = new Map();
@@ -75,15 +69,13 @@ export class TransferPolicy {
   observe(leader: NodeId | null, preferences: ReadonlyMap<NodeId, Preference>): void {
     const now = this.#options.runtime.now();
     this.#preferences = preferences;
-    for (const [voter, { lastAt }] of this.#setbacks)
-      if (now - lastAt >= FORGET_AFTER_MS) this.#setbacks.delete(voter);
     const last = this.#leadership;
     if (leader === null || leader === last?.leader) return;
     this.#leadership = { leader, since: now };
     this.#logged.clear();
-    // It is no setback to make way for a voter with a higher priority.
-    if (last && now - last.since < MAX_BACKOFF_MS && !this.#outranks(leader, last.leader))
-      this.#noteSetback(last.leader, 'unstable');
+    // Making way for a voter with a higher priority is not a failure.
+    if (last && now - last.since < MAX_PROBATION_MS && !this.#outranks(leader, last.leader))
+      this.probation.noteFailure(last.leader, now, 'lostLeadership');
   }
 
   /** On the leader: returns why a transfer for this reason must skip the voter, or null. */
@@ -112,7 +104,9 @@ export class TransferPolicy {
     const drawback = (voter: NodeId) => drawbacks.get(voter) ?? 0;
     return [...drawbacks.keys()].sort(
       (a, b) =>
-        drawback(a) - drawback(b) || matched(b) - matched(a) || this.setbacksOf(a) - this.setbacksOf(b),
+        drawback(a) - drawback(b) ||
+        matched(b) - matched(a) ||
+        this.probation.failuresOf(a) - this.probation.failuresOf(b),
     );
   }
 
@@ -123,10 +117,6 @@ export class TransferPolicy {
     return [...drawbacks].filter(([, drawback]) => drawback > least).map(([voter]) => voter);
   }
 
-  setbacksOf(voter: NodeId): number {
-    return this.#setbacks.get(voter)?.count ?? 0;
-  }
-
   /** On the leader: the voters that do not get the leadership despite a higher priority, for a lasting reason. */
   passedOver(status: RaftStatus): Record<string, 'cutsOff' | 'unstable'> {
     const preferred = [...this.#preferences.keys()].filter((voter) => this.#outranks(voter, status.id));
@@ -134,23 +124,23 @@ export class TransferPolicy {
       (status.role === 'leader' ? preferred : []).flatMap((voter): [NodeId, 'cutsOff' | 'unstable'][] => {
         const cause = this.#findObjection(voter, status)?.cause;
         if (cause === 'cutsOff' || cause === 'cutsOffInvited') return [[voter, 'cutsOff']];
-        const isBackingOff = cause === 'failed' || cause === 'unstable';
-        return isBackingOff && this.setbacksOf(voter) > 1 ? [[voter, 'unstable']] : [];
+        const isOnProbation = cause === 'failed' || cause === 'unstable';
+        return isOnProbation && this.probation.failuresOf(voter) > 1 ? [[voter, 'unstable']] : [];
       }),
     );
   }
 
-  /** Starts the transfer synchronously, and backs off from the target if the transfer fails. */
+  /** Starts the transfer synchronously, and puts the target on probation if the transfer fails. */
   async transfer(to: NodeId): ReturnType<Node['transferLeadership']> {
-    const { node, logger } = this.#options;
+    const { runtime, node, logger } = this.#options;
     const objection = node.state.leader === node.id ? this.#findObjection(to, node.status()) : null;
     if (objection?.cause === 'cutsOff' || objection?.cause === 'cutsOffInvited')
       logger.warn(`transferring the leadership to node ${to}, although ${objection.text}`);
     const outcome = await node.transferLeadership(to);
     if (outcome !== 'timedOut') return outcome;
-    const backoffMs = backoffOf(this.#noteSetback(to, 'failed'));
+    this.probation.noteFailure(to, runtime.now(), 'failedTransfer');
     logger.warn(
-      `node ${to} did not take over the leadership in time, so transfers will avoid it for ${backoffMs / 1000} s`,
+      `node ${to} did not take over the leadership in time, so transfers will avoid it for ${this.probation.lengthOf(to) / 1000} s`,
     );
     return outcome;
   }
@@ -167,7 +157,7 @@ export class TransferPolicy {
     if (second !== undefined && second !== first) await this.transfer(second);
   }
 
-  /** Rates each other voter: a lower priority is better than a short-lived leadership, and that is better than slowness. */
+  /** Rates each other voter: a lower priority is better than a probation, and that is better than slowness. */
   #drawbacks(status: RaftStatus): Map<NodeId, number> {
     const others = (status.membership.membership.configs.at(-1) ?? []).filter((id) => id !== status.id);
     const drawbackOf = (voter: NodeId) => {
@@ -198,11 +188,10 @@ export class TransferPolicy {
         const text = `node ${voter} has no contact with node ${id}, which would be cut off`;
         objections.push({ cause: invitation === undefined ? 'cutsOff' : 'cutsOffInvited', text });
       }
-    const setbacks = this.#setbacks.get(voter);
-    if (setbacks !== undefined && runtime.now() - setbacks.lastAt < backoffOf(setbacks)) {
-      const event = setbacks.cause === 'failed' ? 'failed to take over' : 'lost the leadership early';
-      const text = `node ${voter} has ${event}, and must wait for ${backoffOf(setbacks) / 1000} s`;
-      objections.push({ cause: setbacks.cause, text });
+    const failure = this.probation.reasonOf(voter, runtime.now());
+    if (failure !== null) {
+      const text = `node ${voter} ${FAILURES[failure]}, and must wait for ${this.probation.lengthOf(voter) / 1000} s`;
+      objections.push({ cause: failure === 'failedTransfer' ? 'failed' : 'unstable', text });
     }
     return objections.sort((a, b) => gravityOf(b.cause) - gravityOf(a.cause))[0] ?? null;
   }
@@ -212,19 +201,9 @@ export class TransferPolicy {
     const priority = this.#preferences.get(other)?.priority ?? Number.POSITIVE_INFINITY;
     return (this.#preferences.get(voter)?.priority ?? 0) > priority;
   }
-
-  #noteSetback(voter: NodeId, cause: Setbacks['cause']): Setbacks {
-    const setbacks = { count: this.setbacksOf(voter) + 1, lastAt: this.#options.runtime.now(), cause };
-    this.#setbacks.set(voter, setbacks);
-    return setbacks;
-  }
 }
 
 /** 0 without an objection. */
 function gravityOf(cause: Cause | undefined): number {
   return cause === undefined ? 0 : CAUSES.length - CAUSES.indexOf(cause);
-}
-
-function backoffOf({ count }: Setbacks): number {
-  return Math.min(FIRST_BACKOFF_MS * 2 ** (count - 1), MAX_BACKOFF_MS);
 }

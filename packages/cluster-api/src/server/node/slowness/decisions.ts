@@ -1,5 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
 import type { Delays, SpeedReport } from '../../peers/wire/speed-report.ts';
+import type { Probation } from '../leadership/probation.ts';
 import type { TransferPolicy } from '../leadership/transfer-policy.ts';
 
 // Pure functions that decide whether a node is slow, and whether the leader transfers the leadership. They only affect
@@ -47,7 +48,7 @@ export interface Slowness {
 
 export interface VoterReport extends SpeedReport {
   readonly node: NodeId;
-  /** See probation.ts. */
+  /** See `Probation`. */
   readonly hasPassedProbation: boolean;
 }
 
@@ -68,7 +69,7 @@ export interface LeaderSituation {
   /** See `Verdict.slowChecks`. */
   readonly slowChecks: number;
   readonly voters: readonly VoterReport[];
-  readonly policy: Pick<TransferPolicy, 'accepts' | 'setbacksOf'>;
+  readonly policy: Pick<TransferPolicy, 'accepts'> & { readonly probation: Pick<Probation, 'failuresOf'> };
 }
 
 export interface TransferDecision {
@@ -139,7 +140,7 @@ export function decideTransfer(situation: LeaderSituation): TransferDecision | n
     .sort(
       (a, b) =>
         effectivePriority(b) - effectivePriority(a) ||
-        policy.setbacksOf(a.node) - policy.setbacksOf(b.node) ||
+        policy.probation.failuresOf(a.node) - policy.probation.failuresOf(b.node) ||
         fastestFirst(a, b),
     );
   // The verdict outlasts a fault by several checks. One more slow check in that time proves nothing, because the other
@@ -156,7 +157,8 @@ export function decideTransfer(situation: LeaderSituation): TransferDecision | n
   }
   const preferred = candidates.find(
     (voter) =>
-      effectivePriority(voter) > own.priority &&
+      voter.priority > own.priority &&
+      !voter.isRateLimited &&
       !isSlower(voter, own, SLOW) &&
       policy.accepts(voter.node, 'priority'),
   );

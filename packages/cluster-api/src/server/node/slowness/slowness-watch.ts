@@ -24,7 +24,6 @@ import {
   type VoterReport,
 } from './decisions.ts';
 import { type DelayMeter, METER_TICK_MS } from './delay-meter.ts';
-import { Probation } from './probation.ts';
 
 export interface SlownessWatchOptions {
   readonly runtime: Runtime;
@@ -76,7 +75,6 @@ export class SlownessWatch implements SpeedHandlers {
   slowness: Slowness | null = null;
   readonly #options: SlownessWatchOptions;
   readonly #pongs = new Map<NodeId, Pong>();
-  readonly #probation = new Probation();
   #verdict = NOT_SLOW;
   #hasLoggedSlowFsync = false;
   #report: SpeedReport | undefined;
@@ -136,8 +134,9 @@ export class SlownessWatch implements SpeedHandlers {
     const receivedAt = runtime.now();
     this.#pongs.set(from, { receivedAt, roundTripMs, unloadedMs, recentMs, report });
     this.#options.conditions.notePong(from, report?.condition);
-    if (report && isHealthy(report)) this.#probation.noteHealthy(from, receivedAt);
-    else this.#probation.noteFailure(from, receivedAt);
+    const { probation } = this.#options.transferPolicy;
+    if (report && isHealthy(report)) probation.noteHealthy(from, receivedAt);
+    else probation.noteFailure(from, receivedAt);
   }
 
   backlog(): void {
@@ -189,14 +188,15 @@ export class SlownessWatch implements SpeedHandlers {
   /** Discards old pongs and those of learners, and returns the reports in the remaining pongs. */
   #currentReports(voters: readonly NodeId[]): VoterReport[] {
     const now = this.#options.runtime.now();
+    const { probation } = this.#options.transferPolicy;
     for (const [node, { receivedAt }] of this.#pongs) {
       if (now - receivedAt <= MAX_PONG_AGE_MS && voters.includes(node)) continue;
       this.#pongs.delete(node);
       this.#options.conditions.noteUnresponsive(node);
-      this.#probation.noteFailure(node, now);
+      probation.noteFailure(node, now);
     }
     return [...this.#pongs].flatMap(([node, { report }]) =>
-      report ? [{ ...report, node, hasPassedProbation: this.#probation.hasPassed(node, now) }] : [],
+      report ? [{ ...report, node, hasPassedProbation: probation.reasonOf(node, now) === null }] : [],
     );
   }
 

@@ -30,6 +30,11 @@ const times = (count: number, ms: number): number[] => Array(count).fill(ms);
 const isSlowAfter = (own: number[], fastest: number) =>
   own.reduce((verdict, ms) => nextVerdict(verdict, voter(1, ms), [voter(2, fastest)]), NOT_SLOW).isSlow;
 
+const policy = (accepts: (id: number) => boolean, failuresOf = (_id: number) => 0) => ({
+  accepts,
+  probation: { failuresOf },
+});
+
 const SLOW_LEADER: LeaderSituation = {
   now: 60_000,
   leadingSince: 0,
@@ -38,7 +43,7 @@ const SLOW_LEADER: LeaderSituation = {
   own: voter(1, 200, { isSlow: true }),
   slowChecks: 7,
   voters: [voter(2, 9), voter(3, 2)],
-  policy: { accepts: () => true, setbacksOf: () => 0 },
+  policy: policy(() => true),
 };
 
 test.for([
@@ -77,12 +82,22 @@ test('the cause is the delay that differs most, and a usual distance is not a fa
 test.for<[string, Partial<LeaderSituation>, number | undefined]>([
   ['chooses the fastest voter', {}, 3],
   ['skips a voter that cannot lead', { voters: [voter(2, 9), voter(3, 2, { canLead: false })] }, 2],
+  ['skips a voter that the policy refuses', { policy: policy((id) => id !== 3) }, 2],
   [
-    'skips a voter that the policy refuses',
-    { policy: { accepts: (id) => id !== 3, setbacksOf: () => 0 } },
+    'avoids a voter that has failed',
+    {
+      policy: policy(
+        () => true,
+        (id) => id - 2,
+      ),
+    },
     2,
   ],
-  ['avoids a voter that has failed', { policy: { accepts: () => true, setbacksOf: (id) => id - 2 } }, 2],
+  [
+    'ignores the priority of a voter on probation',
+    { voters: [voter(2, 9, { priority: 5, hasPassedProbation: false }), voter(3, 2)] },
+    3,
+  ],
   ['stays if the voter has only just recovered', { voters: [voter(2, 2, { isSlow: true })] }, undefined],
   ['stays if the voter is not much faster', { voters: [voter(2, 60)] }, undefined],
   ['stays until its slowness is confirmed', { own: voter(1, 200) }, undefined],
@@ -143,7 +158,7 @@ test.for<[string, Partial<LeaderSituation>, number | undefined]>([
   ['stays during its pause', { lastAttempt: { at: 50_000, pauseMs: 30_000 } }, undefined],
   ['skips a slow voter', { voters: [preferred({ isSlow: true })] }, undefined],
   ['skips a voter that is becoming slow', { voters: [at(1, 200, 5)] }, undefined],
-  ['skips a voter on probation', { voters: [preferred({ hasPassedProbation: false })] }, undefined],
+  ['skips a voter that the policy refuses', { policy: policy(() => false) }, undefined],
   ['skips a voter that could not transfer back', { voters: [preferred({ isRateLimited: true })] }, undefined],
 ])('a healthy leader %s', ([, changes, to]) => {
   expect(

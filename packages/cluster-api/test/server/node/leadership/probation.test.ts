@@ -1,6 +1,6 @@
 import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { Probation } from '../../../../src/server/node/slowness/probation.ts';
+import { Probation } from '../../../../src/server/node/leadership/probation.ts';
 
 /** For each healthy period, returns the second in which the voter passes its probation. A failure ends each period. */
 function passesAfter(...periods: number[]) {
@@ -10,7 +10,7 @@ function passesAfter(...periods: number[]) {
     let passed: number | null = null;
     for (let second = 0; second < seconds; second += 1, now += 1000) {
       probation.noteHealthy(node, now);
-      if (probation.hasPassed(node, now)) passed ??= second;
+      if (probation.reasonOf(node, now) === null) passed ??= second;
     }
     probation.noteFailure(node, now);
     return passed;
@@ -27,4 +27,23 @@ test('a probation is at most eight minutes, and a calm time resets it', () => {
 
 test('an unsteady start is a single failure', () => {
   expect(passesAfter(60, 1, 2, 1, 60).at(-1)).toBe(10);
+});
+
+test('a crash that ends a short leadership is a single failure', () => {
+  const [probation, node] = [new Probation(), nodeId(1)];
+  probation.noteHealthy(node, 0);
+  probation.noteFailure(node, 60_000, 'lostLeadership');
+  probation.noteFailure(node, 62_000);
+  expect([probation.failuresOf(node), probation.reasonOf(node, 63_000)]).toEqual([1, 'lostLeadership']);
+});
+
+test('failed transfers to a voter that sends no reports are repeated ever later', () => {
+  const [probation, node] = [new Probation(), nodeId(1)];
+  const seconds: number[] = [];
+  for (let second = 0; second < 100; second += 1) {
+    if (probation.reasonOf(node, second * 1000) === 'failedTransfer') continue;
+    seconds.push(second);
+    probation.noteFailure(node, second * 1000, 'failedTransfer');
+  }
+  expect(seconds).toEqual([0, 10, 30, 70]);
 });
