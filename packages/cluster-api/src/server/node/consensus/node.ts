@@ -1,13 +1,6 @@
-import {
-  type AppliedBatch,
-  decodeCommand,
-  FIRST_COMMANDS,
-  type Version,
-  type WriteResult,
-} from '@metad/kv-store';
+import { type AppliedBatch, decodeCommand, type Version, type WriteResult } from '@metad/kv-store';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
-  FirstElection,
   type InstallSnapshot,
   type LogId,
   type LogIndex,
@@ -23,6 +16,7 @@ import {
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
 import type { Timer } from '../../process/runtime.ts';
 import { Driver } from './driver.ts';
+import { Elections, type TransferOutcome } from './elections.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -37,8 +31,6 @@ import { TurnLoop } from './turn-loop.ts';
 
 /** Time limit of a turn. A long backlog takes several, so that the thread can do its other work in between. */
 const MAX_TURN_MS = 20;
-/** A slow leader gets up to this much more time to bring its successor up to date. */
-const MAX_EXTRA_TRANSFER_MS = 10_000;
 
 /**
  * The consensus loop. Ticks, messages, proposals and reads go into one `Raft`. Each turn executes what it makes ready:
@@ -58,7 +50,7 @@ export class Node {
   readonly #barriers: ReadBarriers;
   readonly #storage: Storage;
   readonly #watches = new StatusWatches();
-  #firstElection: FirstElection;
+  readonly #elections: Elections;
   readonly #state: StateTracker;
   readonly #peers: PeerList;
   readonly #membershipListeners = new Set<() => void>();
@@ -81,7 +73,7 @@ export class Node {
       (error) => this.halt(error),
     );
     this.#raft = new Raft(options.raft, options.store.initialState(), options.store.log);
-    this.#firstElection = new FirstElection(options.raft.id, options.raft.electionTimeoutTicks);
+    this.#elections = new Elections(this.#loop, this.#raft, options);
     this.#peers = new PeerList(options.transport);
     this.#storage = new Storage(options);
     this.#proposals = new Proposals(runtime);
@@ -203,32 +195,18 @@ export class Node {
   start(): void {
     this.#ticker = this.#options.runtime.every(this.#options.tickMs, () => this.#onTick());
     this.#loop.schedule();
-    this.#campaignIfAlone();
+    this.#elections.campaignIfAlone();
     this.#state.start();
   }
 
-  /**
-   * Writes the first entries of a new cluster, as all its other voters do. Does nothing if a leader has already sent
-   * entries.
-   */
+  /** See {@link Elections.bootstrap}. */
   bootstrap(membership: Membership): void {
-    this.#loop.enter(() => {
-      if (this.#raft.status().lastLog.index === 0) this.#raft.bootstrap(membership, FIRST_COMMANDS);
-    });
-    const { id, electionTimeoutTicks } = this.#options.raft;
-    this.#firstElection = new FirstElection(id, electionTimeoutTicks);
-    this.#campaignIfAlone();
+    this.#elections.bootstrap(membership);
   }
 
   /** See {@link NodeState.waitsFor}. */
   waitFor(reason: string | null): void {
     this.#state.waitFor(reason);
-  }
-
-  /** A lone voter need not wait for an election timeout. */
-  #campaignIfAlone(): void {
-    const isAlone = voters(this.#raft.place().membership.membership).size === 1;
-    if (isAlone) this.#loop.enter(() => this.#raft.campaign());
   }
 
   /** Stops the loop. Pending calls get the outcome `unknown`. The store stays open, and its owner closes it. */
@@ -377,24 +355,9 @@ export class Node {
     return this.#proposer.changeMembership(change, patienceTicks);
   }
 
-  /**
-   * Transfers the leadership to `to`, or to the most up-to-date voter (null). `transferred` once another node leads.
-   */
-  async transferLeadership(
-    to: NodeId | null,
-  ): Promise<'transferred' | 'notLeader' | 'noTarget' | 'timedOut' | 'stopping'> {
-    const { meter, tickMs } = this.#options;
-    const extraTicks = Math.floor(Math.min(2 * (meter?.totalMs ?? 0), MAX_EXTRA_TRANSFER_MS) / tickMs);
-    const result = this.#loop.enter(() => this.#raft.transferLeadership(to, extraTicks));
-    if (result === undefined) return 'stopping';
-    if (result.type !== 'started') return result.type;
-    // The core gives up after this time.
-    const { electionTimeoutTicks } = this.#options.raft;
-    const hasNewLeader = await this.until(
-      ({ leader }) => leader !== null && leader !== this.id,
-      electionTimeoutTicks + extraTicks,
-    );
-    return hasNewLeader ? 'transferred' : 'timedOut';
+  /** See {@link Elections.transfer}. */
+  transferLeadership(to: NodeId | null): Promise<TransferOutcome> {
+    return this.#elections.transfer(to, this);
   }
 
   /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
@@ -435,7 +398,7 @@ export class Node {
     this.#loop.enter(() => {
       this.#driver.retry();
       this.#raft.tick();
-      if (this.#firstElection.isDue(this.#raft.place())) this.#raft.campaign();
+      this.#elections.tick();
       if (!this.defersTimeouts) {
         this.#proposals.expire(this.#tick);
         this.#barriers.tick(this.#tick);
