@@ -1,7 +1,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PARTS, type Parts, ROOT, UNPACKAGED_PROGRAMS } from './parts.ts';
 import { showProgress } from './progress-reporter.ts';
@@ -109,14 +110,19 @@ function runSuite(name: string, { parts, whole, listed, seed }: Suite, asked: re
     return 2;
   }
   const runs = asked.length === 0 ? [...whole] : [...parts].filter(([part]) => asked.includes(part));
+  const folder = mkdtempSync(join(tmpdir(), 'metad-failures-'));
+  const failures = join(folder, 'failures.txt');
   const results = runs.map(([part, run]) => {
     console.log(
       `\n== ${part}${seed ? `; to repeat it: TEST_SEED=${seed} npm run test:${name} -- ${part}` : ''}`,
     );
     const startedAt = performance.now();
-    const hasPassed = passes(run);
+    const hasPassed = passes({ ...run, env: { ...run.env, TEST_FAILURES: failures } });
     return { part, hasPassed, minutes: ((performance.now() - startedAt) / 60_000).toFixed(1) };
   });
+  // A CI service may show only the end of the output.
+  if (existsSync(failures)) console.log(`\n${readFileSync(failures, 'utf8').trimEnd()}`);
+  rmSync(folder, { recursive: true });
   console.log();
   for (const { part, hasPassed, minutes } of results)
     console.log(

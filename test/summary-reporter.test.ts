@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -54,4 +54,14 @@ test('a strict run may skip only long tests, and no whole file that the short pa
     expect.stringContaining('b.test.js needs a test that is not long'),
     '1 passed, 4 failed, 8 skipped',
   ]);
+});
+
+test('the file TEST_FAILURES gets a line for each failed test and hook', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'metad-failures-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'failures.txt');
+  const fails = `describe('one', () => test('fails', () => { throw new Error('two\\nlines'); }));`;
+  const hook = `beforeAll(() => { throw new Error('no node'); });`;
+  expect(run([RUNS + fails, RUNS + hook], { TEST_FAILURES: file }).status).toBe(1);
+  expect(readFileSync(file, 'utf8')).toBe('a.test.js > one > fails: two lines\nb.test.js: no node\n');
 });

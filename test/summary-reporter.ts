@@ -1,14 +1,17 @@
+import { appendFileSync } from 'node:fs';
 import { basename, matchesGlob } from 'node:path';
-import type { Reporter, TestCase, TestModule, TestSuite, Vitest } from 'vitest/node';
+import type { Reporter, SerializedError, TestCase, TestModule, TestSuite, Vitest } from 'vitest/node';
 import { SHORT_PASS } from './effort.ts';
 import { LONG_RUN } from './skips.ts';
 
 const MAX_NAMED_FILES = 3;
 const SLOWEST_FILES = 5;
+const MAX_ERROR_LENGTH = 400;
 
 /**
  * Ends a run with its slowest files, one line for each reason to skip tests, and then `N passed, N failed`. With
  * `TEST_STRICT`, a skipped test fails the run unless it is a long test, and so does a file that CI would never run.
+ * If `TEST_FAILURES` names a file, it gets a line for each error, which test/run.ts repeats after the last part.
  */
 export default class SummaryReporter implements Reporter {
   #isFiltered = false;
@@ -17,7 +20,7 @@ export default class SummaryReporter implements Reporter {
     this.#isFiltered = config.testNamePattern !== undefined;
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const suites = modules.flatMap((module) => [module, ...module.children.allSuites()]);
     const { passed = [], failed = [], skipped = [] } = Object.groupBy(tests, (test) => test.result().state);
@@ -38,6 +41,8 @@ export default class SummaryReporter implements Reporter {
     const rest = skipped.length > 0 ? `, ${skipped.length} skipped` : '';
     lines.push(`${passed.length} passed, ${failures} failed${rest}`);
     process.stdout.write(`\n${lines.join('\n')}\n`);
+    const file = process.env.TEST_FAILURES;
+    if (file !== undefined) appendFileSync(file, errorLines(failed, suites, unhandledErrors).join(''));
   }
 
   #reasonOf(test: TestCase): string {
@@ -60,6 +65,24 @@ function slowestOf(modules: readonly TestModule[]): string[] {
   return [
     'Slowest files:',
     ...slowest.map(({ name, ms }) => `${(ms / 1000).toFixed(0).padStart(5)} s  ${name}`),
+  ];
+}
+
+function errorLines(
+  tests: readonly TestCase[],
+  suites: readonly (TestSuite | TestModule)[],
+  unhandled: readonly SerializedError[],
+): string[] {
+  const nameOf = (at: TestCase | TestSuite | TestModule): string =>
+    at.type === 'module' ? at.relativeModuleId : `${at.module.relativeModuleId} > ${at.fullName}`;
+  const linesOf = (name: string, errors: readonly SerializedError[] = []): string[] =>
+    errors.map(
+      ({ message }) => `${name}: ${`${message}`.slice(0, MAX_ERROR_LENGTH).replaceAll('\n', ' ')}\n`,
+    );
+  return [
+    ...tests.flatMap((test) => linesOf(nameOf(test), test.result().errors)),
+    ...suites.flatMap((suite) => linesOf(nameOf(suite), suite.errors())),
+    ...linesOf('unhandled error', unhandled),
   ];
 }
 
