@@ -1,7 +1,7 @@
 import type { ApiRequest } from '../http/api-request.ts';
 import { prefersEvents } from '../http/negotiate.ts';
 import { notReached, type Problem, unavailable } from '../http/problem.ts';
-import { isLinearizable, isWait } from '../http/query-options.ts';
+import { isWait } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { SharedBarriers } from '../read/shared-barriers.ts';
@@ -40,9 +40,9 @@ export class GuestConsistency {
    * is the first of a boot. `BootBarriers` implements the exceptions. This code runs for every read.
    */
   isBoot(response: PendingResponse): boolean {
-    const { request, path, query } = response;
+    const { request, path } = response;
     if (path === null || !this.#parts.isBootRequest?.(request, path)) return false;
-    return lacksBarrier(response) && (query === null || !isLinearizable(query));
+    return lacksBarrier(response) && !response.isLinearizable;
   }
 
   /** Like `isBoot`, but leaves out long polls, which pass their barrier only when they end. */

@@ -19,7 +19,6 @@ import {
   asksForFreshness,
   findIgnoredVersion,
   findIgnoredWait,
-  isLinearizable,
   isMistakenVersion,
   isPretty,
   isWait,
@@ -31,6 +30,7 @@ import {
 } from '../http/query-options.ts';
 import { refusesStale } from '../http/stale.ts';
 import { parseTarget, type Target } from '../http/target.ts';
+import type { ClientCopy } from '../patch/client-copy.ts';
 import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
@@ -135,9 +135,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     try {
       const target = parseTarget(request.target, this.#parts.settings);
       if (target.type === 'ok') {
-        response.path = target.value.path;
-        response.query = target.value.query;
-        if (response.path.startsWith('/v1/')) response.mistakeFields = WRONG_PORT;
+        response.setTarget(target.value);
+        if (target.value.path.startsWith('/v1/')) response.mistakeFields = WRONG_PORT;
       }
       const caller = this.#admission.admit(response);
       if (caller instanceof Promise)
@@ -171,12 +170,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const isStream = prefersEvents(accept);
     const envelope = readSwitch(isRead && !isStream ? query : null, 'envelope');
     const patch = readSwitch(isRead ? query : null, 'patch');
-    if (patch.type === 'ok' && patch.value) {
-      const base = readBase(query, request.header('last-event-id'));
-      response.copy = this.#parts.patches.copyOf(base, { client: caller.client, path: response.path ?? '' });
-    }
-    response.hasEnvelope =
-      (envelope.type === 'ok' && envelope.value) || (response.copy !== null && !isStream);
+    const copy = patch.type === 'ok' && patch.value ? this.#copyOf(response, caller) : null;
+    response.wrapAs((envelope.type === 'ok' && envelope.value) || (copy !== null && !isStream), copy);
     const form: Form = { format: response.hasEnvelope ? 'json' : negotiate(accept), pretty: isPretty(query) };
     if (caller.refusal) response.access = 'none';
     response.addressTo(caller, form);
@@ -202,6 +197,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return this.#serveRead({ client, path, form, guestAddress, response }, caller, isStream);
   }
 
+  #copyOf({ request, query, path }: PendingResponse, { client }: Caller): ClientCopy {
+    const base = readBase(query, request.header('last-event-id'));
+    return this.#parts.patches.copyOf(base, { client, path: path ?? '' });
+  }
+
   #serveRead(
     read: MetadataQuery & Pick<Read, 'response'>,
     caller: Caller,
@@ -210,12 +210,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { sessions, boots } = this.#parts;
     const { client, path, form, guestAddress, response } = read;
     const { request, query } = response;
-    response.isLinearizable = query !== null && isLinearizable(query);
-    if (sessions !== undefined) {
-      response.permit = sessions.admit(request, caller);
-      if (response.permit === null)
-        return this.#problem(this.#freshness.findProblem() ?? sessions.problems.refused, form);
-    }
+    if (sessions !== undefined && !response.admit(sessions, caller, response.isLinearizable))
+      return this.#problem(this.#freshness.findProblem() ?? sessions.problems.refused, form);
     const versions = path === ROOT && query === null && boots?.listVersions(request);
     if (versions) return versions;
     const { namedBy } = caller;
@@ -257,7 +253,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // the claim.
     const claim = this.#parts.recorder?.readClaim(query);
     if (claim?.type === 'problem') return this.#problem(claim.problem, read.form);
-    read.response.claim = claim?.value ?? null;
+    read.response.noteClaim(claim?.value ?? null);
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const ignored = query && findIgnoredWait(query);
     if (ignored !== null) this.#parts.onIgnoredWait?.(read.client, ignored);
@@ -356,7 +352,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const waiter = waiters.hold(read, options, this);
       if (waiter === null) return;
       const drop = (): void => waiters.end(waiter, 'gone');
-      read.response.onWithdrawn = drop;
+      read.response.whenWithdrawn(drop);
       read.response.noteOpen('wait', new OpenWait(waiter, options.since));
       read.stopWatchingClient = read.response.request.onGone(drop);
       // End the long poll when this node is stale, but only for clients that then get 304 or 503. Other clients would

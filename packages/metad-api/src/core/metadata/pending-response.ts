@@ -20,6 +20,8 @@ import {
   REASSIGNED,
   STATUS_OF,
 } from '../http/problem.ts';
+import { isLinearizable } from '../http/query-options.ts';
+import type { Target } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { ClientCopy } from '../patch/client-copy.ts';
 import type { EnvelopeNotes } from '../read/cache-notes.ts';
@@ -32,7 +34,8 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
 import { readNamedVersions } from './named-versions.ts';
-import type { PermitEnd, PermitIssuer, PermitWatch, ReadPermit } from './permits.ts';
+import { PermitGuard } from './permit-guard.ts';
+import type { PermitEnd, PermitIssuer, PermitWatch } from './permits.ts';
 import type { ObservedRequest, OpenRequest, RequestRecorder } from './request-recorder.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
@@ -60,43 +63,33 @@ export interface ResponseParts {
  */
 export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   readonly request: ApiRequest;
-  caller: Caller | null = null;
-  path: string | null = null;
-  query: URLSearchParams | null = null;
   /** The outcome of a read barrier that began after the request. After a failed one, the response is marked as stale. */
   barrier: 'passed' | 'failed' | null = null;
-  /** The guest's statement, in the query, that it has applied a version or has failed to apply it. */
-  claim: ObservedRequest['claim'] = null;
-  /** Set by the request log. The response cache sets the next two fields: see `CacheNotes`. */
-  entry: ObservedRequest['entry'];
-  bookmark: ObservedRequest['bookmark'] = null;
-  sameSince: ObservedRequest['sameSince'] = null;
-  /** Set when a read is admitted. No data are sent after the permit has ended. */
-  permit: ReadPermit | null = null;
-  /** Ends the long poll or the stream of this request, when its permit ends. */
-  onWithdrawn: ((end: PermitEnd) => void) | null = null;
-  /**
-   * A linearizable read calls `followOwner` only after its read barrier, because this node may know only an earlier
-   * owner of the address before the barrier.
-   */
-  isLinearizable = false;
-  hasEnvelope = false;
-  /** Set if the client has requested patches. */
-  copy: ClientCopy | null = null;
   /** Additional header fields: see mistake-fields.ts. */
   mistakeFields: readonly string[] | null = null;
-  /** Why the caller has no host: for the request log, and as header fields for its gateway. */
-  notEnrolled: EnrollmentRefusal | null = null;
-  reasonFields: readonly string[] | null = null;
   /**
    * The field `access` of the envelope. The code that builds the response sets this field, so that the field and the
    * body come from the same version.
    */
   access: EnvelopeNotes['access'] = null;
+
+  // Notes for the request log, which sets `entry`. The response cache sets the other two: see `CacheNotes`.
+  entry: ObservedRequest['entry'];
+  bookmark: ObservedRequest['bookmark'] = null;
+  sameSince: ObservedRequest['sameSince'] = null;
+
+  #target: Target | null = null;
+  #caller: Caller | null = null;
+  #claim: ObservedRequest['claim'] = null;
+  #hasEnvelope = false;
+  #copy: ClientCopy | null = null;
+  #notEnrolled: { readonly reason: EnrollmentRefusal; readonly fields: readonly string[] } | null = null;
+  /** Set when a read is admitted. No data are sent after its permit has ended. */
+  #guard: PermitGuard | null = null;
+  #onWithdrawn: ((end: PermitEnd) => void) | null = null;
   #form: Form = PLAIN_TEXT;
   #auditsDenial = false;
   #hasBegun = false;
-  #isPermitWatched = false;
   #isWithdrawn = false;
   #openRequest: OpenRequest | null = null;
   readonly #writer: ResponseWriter;
@@ -114,6 +107,41 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#exchange = to.exchange;
     this.#route = metadataRoute(request.target);
     this.#parts = parts;
+  }
+
+  /** The canonical path. Null if the target is invalid. */
+  get path(): string | null {
+    return this.#target?.path ?? null;
+  }
+
+  get query(): URLSearchParams | null {
+    return this.#target?.query ?? null;
+  }
+
+  get caller(): Caller | null {
+    return this.#caller;
+  }
+
+  get claim(): ObservedRequest['claim'] {
+    return this.#claim;
+  }
+
+  get hasEnvelope(): boolean {
+    return this.#hasEnvelope;
+  }
+
+  /** Null unless the client has requested patches. */
+  get copy(): ClientCopy | null {
+    return this.#copy;
+  }
+
+  get notEnrolled(): EnrollmentRefusal | null {
+    return this.#notEnrolled?.reason ?? null;
+  }
+
+  get isLinearizable(): boolean {
+    const { query } = this;
+    return query !== null && isLinearizable(query);
   }
 
   /** Whether the response has begun. A withdrawn request gets its response before its processing has finished. */
@@ -156,9 +184,29 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#parts.recorder?.noteProgress(this);
   }
 
+  setTarget(target: Target): void {
+    this.#target = target;
+  }
+
+  /** Records the guest's statement, in the query, that it has applied a version or has failed to apply it. */
+  noteClaim(claim: ObservedRequest['claim']): void {
+    this.#claim = claim;
+  }
+
+  /** Records why the caller has no host: for the request log, and in header fields for its gateway. */
+  noteNotEnrolled(note: { reason: EnrollmentRefusal; fields: readonly string[] } | null): void {
+    this.#notEnrolled = note;
+  }
+
+  /** Sets how the body is wrapped. `copy` is what a client that applies patches already has. */
+  wrapAs(hasEnvelope: boolean, copy: ClientCopy | null): void {
+    this.#hasEnvelope = hasEnvelope;
+    this.#copy = copy;
+  }
+
   /** Sets the client that gets the response, and the format that it accepts. */
   addressTo(caller: Caller, form: Form): void {
-    this.caller = caller;
+    this.#caller = caller;
     this.#exchange.client = caller.client ?? undefined;
     this.#form = form;
   }
@@ -169,9 +217,21 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#auditsDenial = auditsDenial;
   }
 
+  /** Obtains the permit to send data to the caller. Returns false if it is refused. */
+  admit(issuer: PermitIssuer, caller: Caller, awaitsBarrier: boolean): boolean {
+    const permit = issuer.admit(this.request, caller);
+    this.#guard = permit && new PermitGuard(permit, issuer, awaitsBarrier);
+    return permit !== null;
+  }
+
   /** From now on, the request ends when its address gets another owner. */
   followOwner(): void {
-    if (this.permit !== null) this.#parts.sessions?.follow(this.permit);
+    this.#guard?.followOwner();
+  }
+
+  /** Sets the function that ends the long poll of this request when its permit ends. */
+  whenWithdrawn(end: () => void): void {
+    this.#onWithdrawn = end;
   }
 
   /** Withdraws the request if the client may get no more data. */
@@ -188,14 +248,14 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     } catch (error) {
       this.fail(error);
     }
-    this.onWithdrawn?.(end);
+    this.#onWithdrawn?.(end);
   }
 
   /** Sends the response. A promise resolves to null if a long poll or a stream responds later. */
   send(answer: Answer | Promise<Answer | null>): void {
     if (answer instanceof Promise) {
       answer.then((ready) => this.#send(ready)).catch((error) => this.fail(error));
-      this.#watchPermit();
+      if (!this.#hasBegun) this.#guard?.start(this.#parts.permits, this);
     } else this.#send(answer);
   }
 
@@ -211,12 +271,12 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.noteOpen('stream', stream);
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
-    this.onWithdrawn = (end) =>
+    this.#onWithdrawn = (end) =>
       stream.withdraw(end === 'tokenNeeded' ? STOPPING : handoverEvent(this.#versionBeforeHandover));
     stream
       .run(sink)
       .finally(() => {
-        this.#releasePermit();
+        this.#guard?.stop();
         this.#parts.recorder?.release(this);
       })
       .then(
@@ -229,19 +289,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       );
   }
 
-  #watchPermit(): void {
-    if (this.permit === null || this.#hasBegun) return;
-    this.#isPermitWatched = true;
-    if (!this.isLinearizable) this.followOwner();
-    this.#parts.permits?.add(this.permit, this);
-  }
-
-  #releasePermit(): void {
-    if (this.#isPermitWatched && this.permit !== null) this.#parts.permits?.delete(this.permit);
-  }
-
   #findEnd(): PermitEnd | null {
-    return this.permit && (this.#parts.sessions?.findEnd(this.permit) ?? null);
+    return this.#guard?.findEnd() ?? null;
   }
 
   /**
@@ -262,18 +311,14 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
   }
 
-  /**
-   * The version of the 404 that ends a long poll or a stream at a handover. It is older than the handover: see
-   * `mayFollowHandover`.
-   */
   get #versionBeforeHandover(): Version {
-    assert(this.permit !== null, 'only a request with a permit is withdrawn');
-    return this.permit.validAt;
+    assert(this.#guard !== null, 'only a request with a permit is withdrawn');
+    return this.#guard.versionBeforeHandover;
   }
 
   #send(ready: Answer | null): void {
     if (ready === null || this.#hasBegun) return;
-    this.#releasePermit();
+    this.#guard?.stop();
     // A failure needs no check of the permit: it shows no data, and the state with the session policy may be
     // unreadable.
     const end = ready.status >= STATUS_OF.clientGone ? null : this.#findEnd();
@@ -294,7 +339,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       });
     const fields = this.#commonFields();
     const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this) : answer;
-    const allFields = this.reasonFields === null ? fields : [...fields, ...this.reasonFields];
+    const allFields = this.#notEnrolled === null ? fields : [...fields, ...this.#notEnrolled.fields];
     this.#writer.answer(withFields(sent, allFields), this.#exchange.requestId);
     this.#hasBegun = true;
     const logged = versioned.status === admitted.status ? admitted : versioned;

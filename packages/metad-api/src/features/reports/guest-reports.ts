@@ -129,10 +129,8 @@ export class GuestReports {
     const reporter = this.#findReporter(caller);
     if (reporter === null) return isPost ? refuse(freshness.findProblem() ?? REPORTS_OFF) : null;
     // Only the password needs a session token. `phone_home` can't send one, and must know the instance id instead.
-    if (part === 'password') {
-      response.permit = sessions.admit(request, caller);
-      if (response.permit === null) return refuse(freshness.findProblem() ?? TOKEN_NEEDED);
-    }
+    if (part === 'password' && !response.admit(sessions, caller, false))
+      return refuse(freshness.findProblem() ?? TOKEN_NEEDED);
     return asSecret(
       isPost ? this.#take(request, { caller, reporter, part, query }) : this.#password(request, reporter),
     );

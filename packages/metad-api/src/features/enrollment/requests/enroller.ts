@@ -141,6 +141,7 @@ export class Enroller {
 }
 
 function noteReason(response: PendingResponse, reason: EnrollmentRefusal | null): void {
-  response.notEnrolled = reason;
-  response.reasonFields = reason && [REASON_HEADER, encodeURIComponent(describeRefusal(reason))];
+  response.noteNotEnrolled(
+    reason && { reason, fields: [REASON_HEADER, encodeURIComponent(describeRefusal(reason))] },
+  );
 }
