@@ -16,30 +16,69 @@ interface Alert {
   readonly annotations: { readonly page: string };
 }
 
-/** Alert rules of earlier releases have these links, and stay in use after an upgrade. */
+/**
+ * The messages, alert rules and packages of earlier releases print these links, or quote these headings, and stay in
+ * use after an upgrade. Never remove an entry, and add the new links of each release.
+ */
 const RELEASED_LINKS = [
-  'add-a-node.md#new-addresses',
-  'certificates.md#renew-them',
-  'clocks.md',
-  'fail-over.md#stale-nodes',
-  'incidents.md#a-full-disk',
-  'incidents.md#a-lost-majority',
-  'incidents.md#a-quarantined-node',
-  'incidents.md#guests-are-locked-out',
-  'learners.md#monitoring',
-  'limits.md#a-full-state',
-  'limits.md#clients',
-  'limits.md#slow-and-failing-disks',
-  'monitoring.md#invited-learners',
-  'monitoring.md#the-log',
-  'monitoring.md#what-expires',
-  'off-site-backups.md#watch-it',
-  'stale-nodes.md',
-  'start-a-cluster.md#stop-restart-reload',
-].map((link) => `docs/operations/${link}`);
+...['configuration.md','metadctl.md','metrics.md','routes.md'].map((link) => `docs/${link}`),
+...[
+'add-a-node.md#new-addresses',
+'agent.md',
+'backup-and-restore.md#retired-nodes',
+'backup-and-restore.md#watch-it',
+'certificates.md#ca-rotation',
+'certificates.md#renew-them',
+'clocks.md',
+'damage.md#when-nodes-compare',
+'drives.md#a-new-mac-address-or-uuid',
+'enrollment.md#a-new-nic',
+'enrollment.md#conditions',
+'enrollment.md#refusals',
+'enrollment.md#the-tenant-boundary',
+'enrollment.md#warnings',
+'fail-over.md#stale-nodes',
+'full-disk.md',
+'gateways.md#unserved-vms',
+'hypervisor-recipe.md',
+'incidents.md#a-corrupt-state',
+'incidents.md#a-damaged-log',
+'incidents.md#a-damaged-node',
+'incidents.md#a-full-disk',
+'incidents.md#a-lost-majority',
+'incidents.md#a-quarantined-node',
+'incidents.md#a-slow-node',
+'incidents.md#files-that-would-not-load',
+'incidents.md#guests-are-locked-out',
+'incidents.md#guests-fail-to-apply-a-change',
+'incidents.md#nodes-have-different-data',
+'incidents.md#the-majority-was-wrong',
+'kubernetes.md',
+'learners.md#monitoring',
+'libvirt.md',
+'limits.md#a-full-state',
+'limits.md#clients',
+'limits.md#clocks',
+'limits.md#slow-and-failing-disks',
+'lost-disk.md#a-quarantined-node',
+'lost-majority.md#a-lost-majority',
+'monitoring.md#gateways',
+'monitoring.md#invited-learners',
+'monitoring.md#the-log',
+'monitoring.md#what-expires',
+'new-addresses.md',
+'off-site-backups.md#watch-it',
+'opentofu.md',
+'profiles.md#files-that-add-up',
+'reboots.md#protect-existing-vms',
+'sizing.md',
+'slow-nodes.md',
+'stale-nodes.md',
+'start-a-cluster.md#stop-restart-reload',
+].map((link) => `docs/operations/${link}`)];
 
-/** These pages only send the readers of earlier releases on. */
-const POINTERS = ['README.md', 'off-site-backups.md', 'stale-nodes.md'].map(
+/** These pages only redirect the readers of earlier releases. */
+const POINTERS = ['README.md', 'full-disk.md', 'lost-disk.md', 'lost-majority.md', 'new-addresses.md', 'off-site-backups.md', 'stale-nodes.md'].map(
   (name) => `docs/operations/${name}`,
 );
 
@@ -85,8 +124,15 @@ test('the links in messages, alerts, packages and earlier releases lead to their
     ({ text }) => text.match(/(?<!integrations\/)\bdocs\/[\w./-]+\.md(#[\w-]+)?/g) ?? [],
   );
   expect(links).toContain('docs/operations/incidents.md#a-damaged-node');
+  // A message can also quote a heading: see "Retired nodes" (docs/operations/backup-and-restore.md).
+  const quoted = shipped.flatMap(({ text }) =>
+    [...text.matchAll(/"([A-Z][^"\n]+)" (?:in |\()(docs\/[\w./-]+\.md)/g)].map(
+      ([, heading, page]) => `${page}#${anchorsOf(`# ${heading}`).at(-1)}`,
+    ),
+  );
+  expect(quoted).toContain('docs/operations/backup-and-restore.md#retired-nodes');
   const targets = new Set(
     pages.flatMap(({ path, text }) => [path, ...anchorsOf(text).map((anchor) => `${path}#${anchor}`)]),
   );
-  expect([...RELEASED_LINKS, ...links].filter((link) => !targets.has(link))).toEqual([]);
+  expect([...RELEASED_LINKS, ...links, ...quoted].filter((link) => !targets.has(link))).toEqual([]);
 });
