@@ -23,43 +23,43 @@ const API = 'packages/metad-api/src';
 test.for([
   {
     kind: 'test of check health',
-    page: 'operations/monitoring',
+    page: 'docs/operations/monitoring',
     names: namesIn(HEALTH, /^ {2}(\w+):(?<=const TESTS\b[^;]*)/gm),
     sample: 'strays',
   },
   {
     kind: 'other finding of check health',
-    page: 'operations/monitoring',
+    page: 'docs/operations/monitoring',
     names: namesIn(HEALTH, /\b(?:findingOf|warningOf|warn)\(\s*'(\w+)'/g),
     sample: 'clocks',
   },
   {
     kind: 'setting of a network',
-    page: 'operations/networks',
+    page: 'docs/operations/networks',
     names: [...NETWORK_SETTINGS].map(([name]) => name),
     sample: 'enroll',
   },
   {
     kind: 'setting of the gateway',
-    page: 'operations/libvirt',
+    page: 'docs/operations/libvirt',
     names: namesIn('integrations/gateway/config/config.go', /`yaml:"(\w+)/g),
     sample: 'vlan',
   },
   {
     kind: 'cause of a refused enrollment',
-    page: 'operations/enrollment',
+    page: 'docs/operations/enrollment',
     names: namesIn(`${API}/client/not-enrolled.ts`, /^ {2}(\w+): \(/gm),
     sample: 'noUuid',
   },
   {
     kind: "header of the gateway's protocol",
-    page: 'gateway-protocol',
+    page: 'integrations/gateway/PROTOCOL',
     names: namesIn(`${API}/features/gateways/gateway-protocol.ts`, /_HEADER = '(.+)'/g),
     sample: 'x-metad-gateway-nic',
   },
-])('each $kind is in docs/$page', ({ page, names, sample }) => {
+])('each $kind is in $page', ({ page, names, sample }) => {
   expect(names, 'the names that were found in the sources').toContain(sample);
-  const text = read(`docs/${page}.md`);
+  const text = read(`${page}.md`);
   expect(names.filter((name) => !new RegExp(`\`${name}[\`:]`, 'i').test(text))).toEqual([]);
 });
 

@@ -12,3 +12,15 @@ export function commandsIn(path: string, heading = ''): string[] {
   const blocks = section.matchAll(/^( *)```sh\n(.*?)^\1```$/gms);
   return [...blocks].map(([, indent, block = '']) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
 }
+
+/** The steps that start a cluster by hand. The rest of their page describes other packages. */
+export function commandsToStartCluster(): string[] {
+  const steps = [
+    '1. Install the package',
+    '2. Make the keys',
+    '3. Configure the nodes',
+    '4. Start it',
+    '5. Use it',
+  ];
+  return steps.flatMap((step) => commandsIn('docs/operations/start-a-cluster.md', `## ${step}`));
+}

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL, CLOUD_IMAGE, debianRoot, install } from './debian.ts';
-import { commandsIn } from './document.ts';
+import { commandsIn, commandsToStartCluster } from './document.ts';
 import type { Machines } from './machines.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
 
@@ -131,7 +131,7 @@ END`,
   async start(): Promise<void> {
     this.#machines.start(HYPERVISOR);
     await this.untilHypervisorIsUp();
-    for (const commands of commandsIn('docs/operations/start-a-cluster.md')) await this.operate(commands);
+    for (const commands of commandsToStartCluster()) await this.operate(commands);
   }
 
   async untilHypervisorIsUp(): Promise<void> {

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { APT_INSTALL, install } from './debian.ts';
-import { commandsIn } from './document.ts';
+import { commandsIn, commandsToStartCluster } from './document.ts';
 import { Machines } from './machines.ts';
 import { RELAY_URL, relayIn } from './relay.ts';
 import { BUCKET, type S3Server } from './s3-server.ts';
@@ -64,7 +64,7 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
       for (const address of [...SERVERS, OPERATOR]) await plugIn(address);
       await sh(`cp ${RELEASE}/*_amd64.deb ${machines.rootOf(OPERATOR)}/root`);
       await untilUp();
-      await follow('start-a-cluster.md');
+      await operate(commandsToStartCluster().join(''));
       await operate(
         `mkdir seed; printf '#cloud-config\\nhostname: web-1\\n' > seed/user-data; metadctl host edit web-1 --cloud_init seed`,
       );

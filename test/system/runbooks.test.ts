@@ -1,6 +1,6 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
-import { commandsIn } from './document.ts';
+import { commandsIn, commandsToStartCluster } from './document.ts';
 import { Machines } from './machines.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
 import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
@@ -39,7 +39,9 @@ describe('the runbooks', () => {
     expect(await machines.run(WEB_1, 'curl --silent http://10.0.0.1/self')).toBe('/node/role\tweb\n');
   });
 
-  test('Start a cluster', () => follow('start-a-cluster.md'));
+  test('Start a cluster', async () => {
+    for (const commands of commandsToStartCluster()) await operate(commands);
+  });
 
   test('the service has no privilege but port 80, survives a reload, and starts again after a crash', async () => {
     const pid = await pidOfNode();

@@ -1,4 +1,5 @@
-// What a gateway and a node say to each other: see docs/gateway-protocol.md. The other side is integrations/gateway/relay.
+// What a gateway and a node say to each other: see integrations/gateway/PROTOCOL.md.
+// The other side is integrations/gateway/relay.
 
 /** The ALPN protocol with which a connection to the manage port requests the metadata API, over HTTP/1.1. */
 export const GATEWAY_PROTOCOL = 'metad-gateway/1';

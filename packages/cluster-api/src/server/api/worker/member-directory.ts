@@ -15,7 +15,10 @@ interface DirectoryParts {
   readonly isInvited: boolean;
 }
 
-/** A node's own part of its response to a probe: see docs/gateway-protocol.md#probes. Empty before it has a cluster. */
+/**
+ * A node's own part of its response to a probe: see integrations/gateway/PROTOCOL.md#probes. Empty before it has a
+ * cluster.
+ */
 interface NodeDescription {
   readonly node?: {
     readonly cluster: string;

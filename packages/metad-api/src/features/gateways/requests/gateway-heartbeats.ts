@@ -45,7 +45,8 @@ function isWorthAnnouncing(barrierMs: number, announcedMs: number): boolean {
 }
 
 /**
- * Tells gateways that this node lives, so that they need not probe it: see docs/gateway-protocol.md#heartbeats. One timer
+ * Tells gateways that this node lives, so that they need not probe it: see
+ * integrations/gateway/PROTOCOL.md#heartbeats. One timer
  * writes to all streams, which is far cheaper than as many requests at scattered moments. It runs in the thread that
  * serves guests, so the heartbeats stop when that hangs. The other side is integrations/gateway/relay/heartbeats.go.
  */
