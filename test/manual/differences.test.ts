@@ -8,7 +8,7 @@ import { read } from './markdown.ts';
 
 // Each row of the differences from the original Metad has a check here, or conformance cases, which three nodes run.
 
-const PAGE = 'docs/differences.md';
+const PAGE = 'docs/operations/moving-in.md';
 const FLAGS = ['--trusted_proxies', '127.0.0.1'];
 const cluster = useCluster();
 
@@ -130,7 +130,7 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
 };
 
 test(`each row of ${PAGE} has a check`, () => {
-  const [original = ''] = read(PAGE).split('## From etcd');
+  const [, original = ''] = read(PAGE).split(/\n## Differences from the original Metad\n(.*?)\n## /s);
   const rows = [...original.matchAll(/^\| (.+?) +\| .+? \| (.+?) +\|$/gm)].slice(2);
   const statements = rows.map(([, first, last]) => `${first}: ${last}`.replace(/[`[]|\]\(.*?\)/g, ''));
   expect(statements).toEqual(Object.keys(CHECKS));

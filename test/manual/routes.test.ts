@@ -19,7 +19,7 @@ This page lists the HTTP routes of a node. It is generated from the OpenAPI desc
 describe all parameters, request bodies and responses. [API](api.md) explains the conventions, and
 [the tutorial](tutorial.md) has examples.
 
-The scope column shows which [credentials](operations/credentials.md) can use a route:
+The scope column shows which [credentials](operations/access.md#credentials) can use a route:
 
 - The credential must have one of the listed scopes, or the scope \`admin\`. "any" means that every credential is
   accepted, and "none" means that the route requires no credential.

@@ -100,7 +100,8 @@ describe('the runbooks', () => {
   test('Certificates', () => follow('certificates.md'));
 
   test('Hosts, credentials and a full disk', async () => {
-    for (const page of ['hosts.md', 'credentials.md']) await follow(page);
+    await follow('hosts.md');
+    await follow('access.md', '## Credentials');
     await follow('incidents.md', '## A full disk');
   });
 

@@ -85,7 +85,7 @@ describe(
       const script = [
         'ip link set lo up',
         PROGRAMS,
-        ...commandsIn('docs/operations/vault.md'),
+        ...commandsIn('docs/operations/identity.md', '## Log in to Vault'),
         ATTEMPTS,
       ].join('\n');
       // No process outlives these namespaces. Without the environment, nothing uses a proxy or another Vault.

@@ -10,7 +10,7 @@ import { read, stepsIn } from '../../manual/markdown.ts';
 import { ROOT } from '../../parts.ts';
 import { skipFor } from '../../skips.ts';
 
-const PAGE = 'docs/go-client.md';
+const PAGE = 'docs/client.md';
 const cluster = useCluster();
 
 test('another module uses the Go client as its page says', {
@@ -27,7 +27,7 @@ test('another module uses the Go client as its page says', {
   symlinkSync(ROOT, join(folder, '../metad'));
   const [, program = ''] = /```go\n(.*?)```/s.exec(read(PAGE)) ?? [];
   writeFileSync(join(folder, 'main.go'), program.replace('9611', String(cluster.node(1).ports.manage)));
-  const recipe = stepsIn(PAGE, '## Add it to your module').flatMap(({ command }) =>
+  const recipe = stepsIn(PAGE, '### Add it to your module').flatMap(({ command }) =>
     command.trim().split('\n'),
   );
   for (const line of ['go mod init example.com/mine', ...recipe, `go run ${BUILD_FLAGS.join(' ')} .`])

@@ -49,8 +49,9 @@ test("the README shows the guide's watcher, which tours.test.ts runs", () => {
   expect(codeBlock('README.md', 'ts')).toBe(codeBlock('docs/guide/try-it.md', 'js'));
 });
 
-test('a node converts JSON values as docs/lists.md says', async () => {
-  const rows = [...read('docs/lists.md').matchAll(/^\| `(.+?)` +\| `(.+?)`/gm)];
+test('a node converts JSON values as docs/api.md says', async () => {
+  const [, section = ''] = read('docs/api.md').split(/\n## Lists and other JSON values\n(.*?)\n## /s);
+  const rows = [...section.matchAll(/^\| `(.+?)` +\| `(.+?)`/gm)];
   expect(rows).not.toEqual([]);
   for (const [, body, stored] of rows) {
     await send({ port: cluster.node(1).ports.manage, method: 'POST', path: '/v1/data/list', body });
