@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { MetadClient, MetadManageClient } from '../../packages/metad-api/src/client/index.ts';
 import { ROOT } from '../parts.ts';
-import { read } from './markdown.ts';
+import { read, sectionsWithoutRepeats } from './markdown.ts';
 
 // Makes docs/client-reference.md. The names of methods come from real clients, and their descriptions from the comments in
 // the sources. `vitest -u` updates the page.
@@ -22,6 +22,8 @@ const sources = globSync(`${FOLDER}/*.ts`, { cwd: ROOT }).sort().map(read).join(
 const UNTYPED = ['manage.reports.put'];
 /** Captures the text of a doc comment, if there is one. */
 const COMMENT = String.raw`(?:/\*\*((?:(?!\*/).)*)\*/\n)?`;
+
+const sectionOf = sectionsWithoutRepeats();
 
 function declarationOf(name: string): string {
   const [found] =
@@ -86,7 +88,7 @@ function optionsOf(type: string): string {
   const items = [...fields]
     .filter(([, comment]) => !comment?.includes('@internal'))
     .map(([, comment, name = '']) => itemOf(name, comment));
-  return [`### ${type}\n`, ...(base ? [`- all options of \`${base}\``] : []), ...items].join('\n');
+  return sectionOf(type, [...(base ? [`- all options of \`${base}\``] : []), ...items]);
 }
 
 test('docs/client-reference.md lists the methods and the options of the client', async () => {
@@ -103,8 +105,8 @@ test('docs/client-reference.md lists the methods and the options of the client',
   const page = [
     INTRODUCTION,
     '## Methods',
-    ...[...byMethods].map(
-      ([methods, owners]) => `### ${owners.map(([name]) => name).join(', ')}\n\n${methods}`,
+    ...[...byMethods].map(([methods, owners]) =>
+      sectionOf(owners.map(([name]) => name).join(', '), methods.split('\n').filter(Boolean)),
     ),
     '## Options',
     ...[...new Set(named)].sort().map(optionsOf),

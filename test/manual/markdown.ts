@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../parts.ts';
+import { anchorsOf } from '../repository/file-rules.ts';
 
 export type Row = readonly string[];
 
@@ -25,6 +26,32 @@ export function withGenerated(path: string, text: string): string {
   const [start, end] = [page.indexOf(START), page.indexOf(END)];
   if (start < 0 || end < start) throw new Error(`${path} lacks ${START} and ${END}`);
   return `${page.slice(0, start)}${START}\n\n${text}\n\n${page.slice(end)}`;
+}
+
+/** A shorter list item is easier to read again than to look up. */
+const MAX_REPEATED_LENGTH = 80;
+
+/**
+ * Returns a function that formats the sections of a reference page, in their order. Items have the form "- `NAME`: TEXT".
+ * If an earlier section has the same item, the item becomes a link to that section.
+ */
+export function sectionsWithoutRepeats(): (
+  title: string,
+  items: readonly string[],
+  intro?: string,
+) => string {
+  const links = new Map<string, string>();
+  return (title, items, intro) => {
+    const heading = `### ${title}`;
+    const repeated = Map.groupBy(items, (item) => links.get(item));
+    const own = repeated.get(undefined) ?? [];
+    const references = [...repeated].flatMap(([link, same]) =>
+      link === undefined ? [] : `- ${same.map((item) => /`.+?`/.exec(item)?.[0]).join(', ')}: see ${link}`,
+    );
+    const link = `[${title.replace(/ [[<].*`/, '`')}](#${anchorsOf(heading).at(-1)})`;
+    for (const item of own) if (item.length > MAX_REPEATED_LENGTH) links.set(item, link);
+    return [heading, intro, [...own, ...references].join('\n')].filter(Boolean).join('\n\n');
+  };
 }
 
 export interface Step {

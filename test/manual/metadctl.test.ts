@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { EXIT } from '../../packages/cluster-api/src/tools/metadctl/framework/command-error.ts';
 import { type ListedCommand, listedCommands } from '../harness/metadctl-commands.ts';
 import { ROOT } from '../parts.ts';
+import { sectionsWithoutRepeats } from './markdown.ts';
 
 // Makes docs/metadctl.md from the program. To update it:
 //
@@ -68,12 +69,14 @@ const shared = commands
   .flatMap(itemsOf)
   .filter((item) => item.includes('env: METADCTL_'));
 
+const sectionOf = sectionsWithoutRepeats();
+
 function entryOf(listed: ListedCommand): string {
   const usage = `${listed.path} ${listed.command.usage().replace('[options]', '').trim()}`.trim();
   const items = itemsOf(listed);
   const connects = shared.every((item) => items.includes(item));
   const own = connects ? items.filter((item) => !shared.includes(item)) : items;
-  return `### \`${usage}\`\n\n${listed.command.description()}\n\n${own.join('\n')}`.trimEnd();
+  return sectionOf(`\`${usage}\``, own, listed.command.description());
 }
 
 test('docs/metadctl.md lists the commands and options of the program', async () => {
