@@ -33,13 +33,11 @@ const MAX_REPEATED_LENGTH = 80;
 
 /**
  * Returns a function that formats the sections of a reference page, in their order. Items have the form "- `NAME`: TEXT".
- * If an earlier section has the same item, the item becomes a link to that section.
+ * If an earlier section has the same item, the item becomes a link to that section, provided that `isShared` accepts it.
  */
-export function sectionsWithoutRepeats(): (
-  title: string,
-  items: readonly string[],
-  intro?: string,
-) => string {
+export function sectionsWithoutRepeats(
+  isShared = (_item: string): boolean => true,
+): (title: string, items: readonly string[], intro?: string) => string {
   const links = new Map<string, string>();
   return (title, items, intro) => {
     const heading = `### ${title}`;
@@ -49,7 +47,7 @@ export function sectionsWithoutRepeats(): (
       link === undefined ? [] : `- ${same.map((item) => /`.+?`/.exec(item)?.[0]).join(', ')}: see ${link}`,
     );
     const link = `[${title.replace(/ [[<].*`/, '`')}](#${anchorsOf(heading).at(-1)})`;
-    for (const item of own) if (item.length > MAX_REPEATED_LENGTH) links.set(item, link);
+    for (const item of own.filter(isShared)) if (item.length > MAX_REPEATED_LENGTH) links.set(item, link);
     return [heading, intro, [...own, ...references].join('\n')].filter(Boolean).join('\n\n');
   };
 }

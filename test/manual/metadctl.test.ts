@@ -69,7 +69,8 @@ const shared = commands
   .flatMap(itemsOf)
   .filter((item) => item.includes('env: METADCTL_'));
 
-const sectionOf = sectionsWithoutRepeats();
+/** Options are described once, but each command describes its own arguments. */
+const sectionOf = sectionsWithoutRepeats((item) => item.startsWith('- `-'));
 
 function entryOf(listed: ListedCommand): string {
   const usage = `${listed.path} ${listed.command.usage().replace('[options]', '').trim()}`.trim();
