@@ -24,6 +24,8 @@ const DEFAULT_DATA_DIR = fileURLToPath(new URL('../../.metad', import.meta.url))
 const LATE_MS = 5_000;
 const READY_TIMEOUT_MS = 60_000;
 const READY_POLL_MS = 100;
+/** npm and pnpm forward the signal of a Ctrl-C, so it arrives twice within this time. */
+const SAME_SIGNAL_MS = 2_000;
 
 const say = (text) => process.stdout.write(`${text}\n`);
 const complain = (text) => process.stderr.write(`${text}\n`);
@@ -149,11 +151,13 @@ function ignoreClosedOutput() {
   }
 }
 
-/** The first signal stops all nodes, and a second one kills them. */
+/** The first signal stops all nodes, and a later one kills them. */
 function stopOnSignals(stopping, nodes) {
+  let firstAt;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.on(signal, () => {
-      if (stopping.signal.aborted) for (const node of nodes) node.kill();
+      firstAt ??= performance.now();
+      if (performance.now() - firstAt > SAME_SIGNAL_MS) for (const node of nodes) node.kill();
       stopping.abort();
     });
   }

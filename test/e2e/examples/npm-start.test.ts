@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
@@ -21,11 +22,8 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  // After a second signal, the script kills its nodes at once.
   for (const script of scripts) {
-    script.signal('SIGTERM');
-    script.signal('SIGTERM');
-    await script.exited;
+    await script.end('SIGTERM');
   }
   releasePorts(ports);
 });
@@ -73,8 +71,12 @@ describe('npm start', () => {
     expect(await metadctlWith({ METADCTL_ENDPOINTS: endpoints }, ...put)).toMatchObject({ code: 0 });
     expect(await waiting).toBe('2.5.1');
 
+    // npm forwards a Ctrl-C, so two signals arrive. These differ, because the kernel could merge equal ones.
+    first.signal('SIGTERM');
     expect(await first.end('SIGINT')).toEqual({ code: 0, signal: null });
     expect(first.log).toMatch(/Stopped/);
+    for (const id of [1, 2, 3])
+      expect(readFileSync(`${dataDir}/node-${id}.log`, 'utf8')).toContain('"msg":"stopped"');
 
     const second = start(dataDir);
     await untilUp(second);
