@@ -1,26 +1,25 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
+import { modulesOf } from '../packages/cluster-api/bundle.mjs';
+import { componentsOf, writeLicences } from './licences.mjs';
 import { buildNpmPackage } from './program.mjs';
-import { ROOT, run, VERSION } from './workspace.mjs';
+import { ROOT, VERSION } from './workspace.mjs';
 
-/** Where `tsc -b` writes the types of the client. */
-const TYPES = join(ROOT, 'node_modules/.cache/types/metad-api/client');
-
-/** Makes the npm package `metad-client`. It needs only Node.js. */
-export async function buildClient(dir, out) {
-  await build({
+/** Makes the npm package `metad-client`. It needs only Node.js. `types` is the folder with its declarations. */
+export async function buildClient({ dir, types, out }) {
+  const built = await build({
     input: { index: join(ROOT, 'packages/metad-api/src/client/index.ts') },
     platform: 'node',
     output: { dir, format: 'esm' },
   });
-  run(join(ROOT, 'node_modules/.bin/tsc'), ['-b', 'packages/metad-api']);
-  for (const name of readdirSync(TYPES))
-    if (name.endsWith('.d.ts')) cpSync(join(TYPES, name), join(dir, name));
-  const types = readFileSync(join(TYPES, 'index.d.ts'), 'utf8');
-  writeFileSync(join(dir, 'index.d.ts'), `/// <reference types="node" />\n${types}`);
+  for (const name of readdirSync(types))
+    if (name.endsWith('.d.ts')) cpSync(join(types, name), join(dir, name));
+  const index = readFileSync(join(types, 'index.d.ts'), 'utf8');
+  writeFileSync(join(dir, 'index.d.ts'), `/// <reference types="node" />\n${index}`);
   cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
   cpSync(join(ROOT, 'release/client/README.md'), join(dir, 'README.md'));
+  writeLicences(dir, componentsOf(modulesOf([built])), 'metad-client');
   const manifest = {
     name: 'metad-client',
     version: VERSION,

@@ -2,8 +2,9 @@ import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:f
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { COMPLETION_FILES } from '../packages/cluster-api/src/tools/metadctl/setup/completion.ts';
+import { installedSize, writeDebianPackage } from './archives.ts';
 import { manPages } from './man-pages.ts';
-import { ARCHITECTURES, normalizeModes, run, VERSION } from './workspace.mjs';
+import { ARCHITECTURES, VERSION } from './workspace.mjs';
 
 const FILES = join(import.meta.dirname, 'debian');
 
@@ -35,8 +36,7 @@ export function buildDebianPackage({ tree, work, arch, out, compression = ['-Zxz
     chmodSync(join(root, 'DEBIAN', script), 0o755);
   }
   writeFileSync(join(root, 'DEBIAN/control'), control(arch, root));
-  normalizeModes(root);
-  run('dpkg-deb', ['--root-owner-group', ...compression, '--build', root, out]);
+  writeDebianPackage(out, root, compression);
 
   function write(to, content) {
     mkdirSync(dirname(join(root, to)), { recursive: true });
@@ -49,12 +49,11 @@ export function buildDebianPackage({ tree, work, arch, out, compression = ['-Zxz
 }
 
 function control(arch, root) {
-  const [size] = run('du', ['-sk', root]).split('\t');
   return `Package: metad
 Version: ${VERSION}
 Architecture: ${ARCHITECTURES[arch].debian}
 Maintainer: The metad maintainers <maintainers@metad.invalid>
-Installed-Size: ${size}
+Installed-Size: ${installedSize(root)}
 Depends: libc6 (>= 2.34), libstdc++6, libatomic1, adduser
 Section: net
 Priority: optional

@@ -1,9 +1,10 @@
 import { chmodSync, cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
+import { installedSize, writeArchive, writeDebianPackage } from './archives.ts';
 import { GO_ENV, MODULE, pathOf, programBuild } from './go.ts';
 import { goComponents } from './go-components.ts';
 import { writeLicences } from './licences.mjs';
-import { ARCHITECTURES, normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
+import { ARCHITECTURES, ROOT, run, VERSION } from './workspace.mjs';
 
 /** A Go program in `integrations/cmd` that runs as a service of systemd. */
 export interface GoService {
@@ -34,9 +35,10 @@ export function buildGoPackages(service: GoService, { architectures, work, out }
     const arch = ARCHITECTURES[name].debian;
     const tree = join(work, `${service.name}-${VERSION}-linux-${arch}`);
     stageTree(service, { tree, arch });
-    buildArchive(tree, out);
+    // With gzip, because small guests lack xz.
+    writeArchive(join(out, `${basename(tree)}.tar.gz`), work, basename(tree));
     const file = join(out, `${service.name}_${VERSION}_${arch}.deb`);
-    run('dpkg-deb', ['--root-owner-group', '-Zxz', '--build', stageDebian(service, { tree, arch }), file]);
+    writeDebianPackage(file, stageDebian(service, { tree, arch }), ['-Zxz']);
     return file;
   });
 }
@@ -56,18 +58,10 @@ function stageTree({ name, folder, sharedFiles = [] }: GoService, { tree, arch }
   for (const file of [...unitsIn(folder), ...sharedFiles]) cpSync(join(folder, file), join(tree, file));
   cpSync(join(ROOT, 'LICENSE'), join(tree, 'LICENSE'));
   writeLicences(tree, goComponents(program, env), name);
-  normalizeModes(tree);
 }
 
 function unitsIn(folder: string): string[] {
   return readdirSync(folder).filter((file) => file.endsWith('.service'));
-}
-
-/** With gzip, because small guests lack xz. */
-function buildArchive(tree: string, out: string): void {
-  const name = basename(tree);
-  const owner = ['--owner=0', '--group=0', '--sort=name'];
-  run('tar', ['-C', dirname(tree), ...owner, '-czf', join(out, `${name}.tar.gz`), name]);
 }
 
 /** Returns a folder with the contents of the Debian package. */
@@ -86,17 +80,15 @@ function stageDebian(service: GoService, { tree, arch }: Target): string {
     put(join(folder, 'debian', script), `DEBIAN/${script}`);
     chmodSync(join(root, 'DEBIAN', script), 0o755);
   }
-  const [size] = run('du', ['-sk', root]).split('\t');
   const control = `Package: ${name}
 Version: ${VERSION}
 Architecture: ${arch}
 Maintainer: The metad maintainers <maintainers@metad.invalid>
-Installed-Size: ${size}
+Installed-Size: ${installedSize(root)}
 Section: ${section}
 Priority: optional
 Description: ${description.join('\n ')}
 `;
   writeFileSync(join(root, 'DEBIAN/control'), control);
-  normalizeModes(root);
   return root;
 }

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundle } from '../packages/cluster-api/bundle.mjs';
 import { componentsOf, npmComponent, writeLicences } from './licences.mjs';
@@ -13,7 +13,9 @@ export async function stageProgram(dir) {
   cpSync(join(SOURCE, 'bin'), join(dir, 'bin'), { recursive: true });
   for (const name of ['LICENSE', 'README.md', 'CHANGELOG.md']) cpSync(join(ROOT, name), join(dir, name));
   const addon = npmComponent(ADDON);
-  const components = [...componentsOf(modules), addon, sqliteComponent()];
+  // The addon is compiled with these headers, and the bundler adds its own helper functions.
+  const embedded = [join(realpathSync(ADDON), '../node-addon-api'), join(ROOT, 'node_modules/rolldown')];
+  const components = [...componentsOf(modules), addon, ...embedded.map(npmComponent), sqliteComponent()];
   writeLicences(dir, components);
   const manifest = {
     name: 'metad',

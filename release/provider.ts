@@ -1,9 +1,10 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeArchive } from './archives.ts';
 import { GO_ENV, MODULE, PROVIDER_PACKAGE, pathOf, programBuild } from './go.ts';
 import { goComponents } from './go-components.ts';
 import { writeLicences } from './licences.mjs';
-import { type ARCHITECTURES, normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
+import { type ARCHITECTURES, ROOT, run, VERSION } from './workspace.mjs';
 
 const NAME = 'terraform-provider-metad';
 /** The same as `Address` in integrations/provider. */
@@ -31,8 +32,6 @@ export function buildProviderRelease({ architectures, work, out }: ProviderRelea
     run(pathOf('go'), programBuild(PROVIDER_PACKAGE, join(dir, `${NAME}_v${VERSION}`)), { cwd: MODULE, env });
     cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
     writeLicences(dir, goComponents(PROVIDER_PACKAGE, env), NAME);
-    normalizeModes(mirror);
-    const archive = join(out, `${NAME}_${VERSION}_${platform}.tar.gz`);
-    run('tar', ['-C', mirror, '--owner=0', '--group=0', '--sort=name', '-czf', archive, inMirror]);
+    writeArchive(join(out, `${NAME}_${VERSION}_${platform}.tar.gz`), mirror, inMirror);
   }
 }

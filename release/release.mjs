@@ -13,10 +13,10 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildAgentRelease } from './agent/release.ts';
-import { buildClient } from './client.mjs';
 import { buildDebianPackage } from './debian.mjs';
 import { buildGatewayRelease } from './gateway/release.ts';
 import { missingGo } from './go.ts';
+import { buildLibraries } from './libraries.ts';
 import { buildNpmPackage, stageProgram } from './program.mjs';
 import { buildProviderRelease } from './provider.ts';
 import { buildTarball, stageTree } from './tree.mjs';
@@ -37,7 +37,7 @@ try {
   mkdirSync(out, { recursive: true });
   const program = await stageProgram(join(work, 'program'));
   buildNpmPackage(program.dir, out);
-  await buildClient(join(work, 'client'), out);
+  await buildLibraries(work, out);
   for (const arch of chosen) {
     const tree = stageTree({ program, work, arch });
     buildTarball({ tree, work, arch, out });

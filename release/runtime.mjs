@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { npmComponent } from './licences.mjs';
+import { nodeComponent } from './licences.mjs';
 import { ARCHITECTURES, ROOT, run } from './workspace.mjs';
 
 // Downloads the files that run the programs. Each function returns the file, and the component that describes it.
@@ -16,8 +16,7 @@ export function downloadNode(arch, work) {
   if (!readFileSync(join(ROOT, 'pnpm-lock.yaml'), 'utf8').includes(integrity))
     throw new Error(`${filename} does not have the checksum in pnpm-lock.yaml`);
   run('tar', ['-xzf', filename, '--strip-components=1'], { cwd });
-  const component = { ...npmComponent(cwd), name: 'node', purl: `pkg:generic/node@${version}` };
-  return { file: join(cwd, 'bin/node'), component };
+  return { file: join(cwd, 'bin/node'), component: nodeComponent(cwd) };
 }
 
 /** Node.js needs GCC's libatomic, which minimal systems lack. Debian's packages for cross compilers have it for any architecture. */

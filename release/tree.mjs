@@ -1,9 +1,10 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { writeArchive } from './archives.ts';
 import { writeLicences } from './licences.mjs';
 import { ADDON } from './program.mjs';
 import { downloadLibatomic, downloadNode } from './runtime.mjs';
-import { normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
+import { ROOT, VERSION } from './workspace.mjs';
 
 /** Operators need these without a checkout. */
 const DOCUMENTS = ['LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs', 'integrations/docs'];
@@ -47,11 +48,7 @@ export function buildTarball({ tree, work, arch, out }) {
   const libatomic = downloadLibatomic(arch, work);
   cpSync(libatomic.file, join(dir, 'lib/libatomic.so.1'));
   writeLicences(dir, [...tree.components, libatomic.component]);
-  normalizeModes(dir);
-  const owner = ['--owner=0', '--group=0', '--sort=name'];
-  run('tar', ['-C', dirname(dir), ...owner, '-cJf', join(out, `${name}.tar.xz`), name], {
-    env: { ...process.env, XZ_OPT: '-T0 -3' },
-  });
+  writeArchive(join(out, `${name}.tar.xz`), dirname(dir), name);
 }
 
 function copy(from, paths, to) {

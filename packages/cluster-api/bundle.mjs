@@ -90,14 +90,18 @@ const refuseNode = {
 
 /** Writes the programs and the console. Returns the file of each module in them. */
 export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
-  const outputs = await Promise.all([bundlePrograms(dir, sourcemap), bundleConsole(join(dir, 'console'))]);
+  return modulesOf(await Promise.all([bundlePrograms(dir, sourcemap), bundleConsole(join(dir, 'console'))]));
+}
+
+/** The file of each module in the results of `bundlePrograms` or `bundleConsole`. */
+export function modulesOf(outputs) {
   return outputs
     .flat()
     .flatMap(({ output }) => output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])));
 }
 
 /** The names of the files are fixed: see server/api/ports/console-files.ts. */
-function bundleConsole(outDir) {
+export function bundleConsole(outDir) {
   return buildPage({
     configFile: false,
     envDir: false,

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { npmComponent, writeLicences } from '../licences.mjs';
+import { nodeComponent, writeLicences } from '../licences.mjs';
 import { ADDON, stageProgram } from '../program.mjs';
 import { ROOT } from '../workspace.mjs';
 
@@ -16,7 +16,7 @@ async function stage(dir: string, usersNode: string): Promise<void> {
   const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
   if (spawnSync(usersNode, [join(dir, 'bin/metad.js'), '--version'], { env }).status === 0) return;
   cpSync(process.execPath, join(dir, 'bin/node'));
-  writeLicences(dir, [...components, npmComponent(join(process.execPath, '../..'))]);
+  writeLicences(dir, [...components, nodeComponent(join(process.execPath, '../..'))]);
 }
 
 await stage(join(ROOT, 'dist/git'), process.argv[2] ?? 'node');

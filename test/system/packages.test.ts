@@ -55,7 +55,7 @@ async function expectCluster(bin: string): Promise<void> {
 
 test('each package has a checksum', async () => {
   const [check] = commandsIn(INSTALL);
-  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(missingGo === null ? 18 : 6);
+  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(missingGo === null ? 22 : 10);
 });
 
 test('the archive serves on a minimal Debian', async () => {
@@ -73,8 +73,9 @@ test('the archive serves on a minimal Debian', async () => {
   const read = (name: string): string => readFileSync(join(folder, 'opt/metad', name), 'utf8');
   const { components } = JSON.parse(read('sbom.cdx.json')) as { components: { name: string }[] };
   expect(components.map(({ name }) => name)).toEqual(
-    expect.arrayContaining(['hono', 'sqlite', 'node', 'libatomic']),
+    expect.arrayContaining(['hono', 'sqlite', 'node-addon-api', 'node', 'libatomic']),
   );
+  expect(read('sbom.cdx.json'), 'the libraries in Node.js').toContain('pkg:generic/openssl@');
   expect(read('THIRD-PARTY-NOTICES.txt')).toContain('Copyright Node.js contributors');
 });
 
@@ -166,6 +167,7 @@ test('the container image runs as documented', async () => {
   const output = await withContainer(
     `${start}
     ${status}
+    podman exec metad /usr/lib/metad/lib/node -p 'require("/usr/lib/metad/sbom.cdx.json").components.at(-1).purl' | grep -q /tini@
     curl --silent --show-error --write-out '%{http_code}\n' http://127.0.0.1:8080/
     stat --format 'user %u' /proc/$(podman inspect --format '{{.State.Pid}}' metad)
     ${stop}
