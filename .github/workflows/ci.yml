@@ -32,7 +32,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - id: list
@@ -53,7 +53,7 @@ jobs:
       # The tests mount small disks, trace system calls, and keep their data in /dev/shm.
       options: --init --privileged --shm-size 8g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
@@ -62,7 +62,7 @@ jobs:
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install micromamba, with which .ci/run gets the programs that Debian lacks
         if: env.SUITE == 'system'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -74,7 +74,7 @@ jobs:
           if [ "$SUITE" = all ]; then bash .ci/run "$PART"; else bash .ci/run "--$SUITE" "$PART"; fi
       - name: Keep the histories that Porcupine has rejected
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: porcupine-${{ matrix.part }}
           path: dist/porcupine
