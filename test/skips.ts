@@ -21,4 +21,8 @@ export function skipFor(reason: string | null): TestOptions {
 }
 
 export const LONG_ONLY = skipFor(isLong || isShortPass ? null : LONG_RUN);
-export const LINUX_ONLY = skipFor(process.platform === 'linux' ? null : 'this system is not Linux');
+export const LINUX_ONLY = skipFor(
+  process.platform === 'linux'
+    ? null
+    : 'this system is not Linux, so it may not have /proc, GNU tools or the addresses 127.0.0.2 and above',
+);

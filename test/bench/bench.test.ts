@@ -8,7 +8,7 @@ import { whyNoSlowDisks } from '../faults/causes/slow-nodes.ts';
 import { missingGo } from '../harness/agent.ts';
 import { whyNoReleases } from '../harness/earlier-releases.ts';
 import { whyNoHypervisor } from '../harness/hypervisor.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { LINUX_ONLY, LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
 const TINY = ['--scale', '0.001', '--seconds', '0.1', '--passes', '1'];
@@ -106,7 +106,7 @@ const SUITES = Object.entries(TABLES).filter(([suite]) => !isShortPass || ['writ
 
 test.each(SUITES)(
   '%s prints its tables, and nothing fails',
-  { ...LONG_ONLY, timeout: LIMIT_MS },
+  { ...LINUX_ONLY, ...LONG_ONLY, timeout: LIMIT_MS },
   async (suite, names) => {
     const { stdout } = await promisify(execFile)(process.execPath, [BENCH, ...suite.split(' '), ...TINY], {
       timeout: LIMIT_MS,

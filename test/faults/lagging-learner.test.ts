@@ -4,10 +4,10 @@ import { useCluster } from '../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
 import { macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { LINUX_ONLY, LONG_ONLY, skipFor } from '../skips.ts';
 import { FaultySite, LEARNER } from './guests/site.ts';
 
-const OPTIONS = { ...skipFor(missingGo), ...LONG_ONLY, timeout: GO_LIMIT_MS };
+const OPTIONS = { ...LINUX_ONLY, ...skipFor(missingGo), ...LONG_ONLY, timeout: GO_LIMIT_MS };
 
 describe('a learner that lags 1 s', () => {
   const cluster = useCluster();

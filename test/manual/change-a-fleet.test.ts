@@ -8,7 +8,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { ROOT } from '../parts.ts';
-import { skipFor } from '../skips.ts';
+import { LINUX_ONLY, skipFor } from '../skips.ts';
 import { read } from './markdown.ts';
 
 // Follows the page with a node and two agents. `vitest -u` writes the output of its commands into it.
@@ -67,7 +67,7 @@ function steady(output: string): string {
     .replace(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC .*/g, '2027-01-31 09:30:00 UTC  ann (10.0.0.9)');
 }
 
-test(`${PAGE} shows what its commands print`, skipFor(missingGo), async () => {
+test(`${PAGE} shows what its commands print`, { ...LINUX_ONLY, ...skipFor(missingGo) }, async () => {
   await cluster.form(1);
   for (const [name, address] of Object.entries(ADDRESSES)) {
     expect((await metadctl('host', 'add', name, address, ...cluster.endpoints(1))).code).toBe(0);

@@ -3,6 +3,7 @@ import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/core/settin
 import { loadCases } from '../conformance/case-format.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { type Reply, send } from '../harness/http.ts';
+import { LINUX_ONLY } from '../skips.ts';
 import { constant } from './constants.ts';
 import { read } from './markdown.ts';
 
@@ -138,7 +139,7 @@ test(`each row of ${PAGE} has a check`, () => {
 
 const cases = loadCases().map(({ name }) => name);
 
-test.for(Object.entries(CHECKS))('%s', async ([, checks]) => {
+test.for(Object.entries(CHECKS))('%s', LINUX_ONLY, async ([, checks]) => {
   for (const check of checks) {
     if (typeof check === 'function') await check();
     else expect(cases).toEqual(expect.arrayContaining([...check]));

@@ -7,7 +7,7 @@ import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { LINUX_ONLY, skipFor } from '../../skips.ts';
 import { commandsIn } from '../../system/document.ts';
 
 const cluster = useCluster();
@@ -38,6 +38,7 @@ function installPipeline(flags?: string) {
 }
 
 test("the manual's pipeline, after a restart of every node", {
+  ...LINUX_ONLY,
   ...skipFor(missingGo),
   timeout: 600_000,
 }, async () => {

@@ -6,7 +6,7 @@ import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { LINUX_ONLY, skipFor } from '../../skips.ts';
 
 const cluster = useCluster();
 const words = (line: string) => [...line.split(' '), ...cluster.endpoints(1)];
@@ -20,7 +20,10 @@ const STEP = fc.record({
   restart: fc.constantFrom('nothing', 'agent', 'node'),
 });
 
-test('a rollout passes only when the files of all watched paths are right', skipFor(missingGo), async () => {
+test('a rollout passes only when the files of all watched paths are right', {
+  ...LINUX_ONLY,
+  ...skipFor(missingGo),
+}, async () => {
   await cluster.form(1);
   const manage = cluster.client();
   await manage.data.merge('/site', Object.fromEntries(PARTS.map((part) => [part, { value: 'good' }])));

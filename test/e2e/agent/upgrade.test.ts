@@ -7,7 +7,7 @@ import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
+import { LINUX_ONLY, LONG_RUN, skipFor } from '../../skips.ts';
 
 const NODES = [1, 2, 3];
 const cluster = useCluster();
@@ -39,6 +39,7 @@ const allHave = (guests: readonly Guest[], value: string) =>
   waitUntil(() => filesOf(guests).join() === value, `${value} in each file`);
 
 test('agents follow a cluster from 0.4.0 through its upgrade, and then two operators roll out at once', {
+  ...LINUX_ONLY,
   ...skipFor(isLong || isShortPass ? (missingGo ?? whyNoReleases()) : LONG_RUN),
   timeout: 20 * 60_000,
 }, async () => {

@@ -7,6 +7,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { read } from '../../manual/markdown.ts';
 import { ROOT } from '../../parts.ts';
 import { readFiles, sourcesIn } from '../../repository/rule.ts';
+import { LINUX_ONLY } from '../../skips.ts';
 
 // The metadata port declares no routes, so its OpenAPI description is written by hand. These tests compare it with a
 // node. They run in order: the first ones need features that are still off, and the last ones have no quorum.
@@ -117,7 +118,7 @@ test('features that are off', async () => {
   await addHost('db', WITH_SESSION, { session: 'required' });
 });
 
-test.for([...DATA_READS, ...BOOT_READS])('%s', async ([name, path]) => {
+test.for([...DATA_READS, ...BOOT_READS])('%s', LINUX_ONLY, async ([name, path]) => {
   for (const Accept of ['text/plain', 'application/json', 'application/yaml']) {
     const { headers } = await expectStatus(name, 200, { path, headers: { Accept } });
     await expectStatus(name, 304, { path, headers: { Accept, 'If-None-Match': headers.etag } });
@@ -173,7 +174,7 @@ test('a preflight', async () => {
   });
 });
 
-test('session tokens', async () => {
+test('session tokens', LINUX_ONLY, async () => {
   await expectStatus(TOKEN, 200, { headers: { 'X-Metad-Token-TTL-Seconds': '21600' } });
   await expectStatus(TOKEN, 400, { headers: { 'X-Metad-Token-TTL-Seconds': '21601' } });
   await expectStatus(TOKEN, 403, { headers: { ...EC2_LIFETIME, 'X-Forwarded-For': '10.0.0.1, 10.0.0.2' } });
@@ -182,7 +183,7 @@ test('session tokens', async () => {
     await expectStatus('GET /self', 200, { headers: { [header]: text }, from: WITH_SESSION });
 });
 
-test('identity tokens', async () => {
+test('identity tokens', LINUX_ONLY, async () => {
   await expectStatus(IDENTITY, 200, FOR_VAULT);
   await expectStatus(IDENTITY, 400, { ...FOR_VAULT, body: '{}' });
   await expectStatus(IDENTITY, 401, { ...FOR_VAULT, from: WITH_SESSION });
@@ -190,7 +191,7 @@ test('identity tokens', async () => {
   await expectRateLimit(IDENTITY, FOR_VAULT);
 });
 
-test('reports', async () => {
+test('reports', LINUX_ONLY, async () => {
   for (const [name, report, otherBody] of [
     [PHONE_HOME, BOOT_REPORT, 'instance_id=i-other'],
     [POST_PASSWORD, PASSWORD, 'b3RoZXI='],
@@ -221,7 +222,7 @@ test('no path in the sources takes a method that is not described', async () => 
   }
 });
 
-test('a guest that must wait for its registration', async () => {
+test('a guest that must wait for its registration', LINUX_ONLY, async () => {
   await put('/v1/networks/default', { reports: true, holdUnregistered: true });
   for (const [name, path] of [...BOOT_READS, [TOKEN, '/latest/api/token'] as const]) {
     await expectStatus(name, 503, { path, from: UNKNOWN, headers: EC2_LIFETIME });
@@ -230,7 +231,7 @@ test('a guest that must wait for its registration', async () => {
   }
 });
 
-test('requests that need a quorum', async () => {
+test('requests that need a quorum', LINUX_ONLY, async () => {
   // `web` has reached its rate limits.
   const from = '127.0.0.4';
   await addHost('late', from);
@@ -243,7 +244,7 @@ test('requests that need a quorum', async () => {
   ]);
 });
 
-test('the tests above have seen each described status of each operation', () => {
+test('the tests above have seen each described status of each operation', LINUX_ONLY, () => {
   const described = [...OPERATIONS].flatMap(([name, { responses }]) =>
     Object.keys(responses).map((status) => `${name} ${status}`),
   );

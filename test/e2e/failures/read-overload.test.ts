@@ -7,6 +7,7 @@ import { SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
+import { LINUX_ONLY } from '../../skips.ts';
 import { times, values } from './largest-requests.ts';
 
 const cluster = useCluster();
@@ -15,7 +16,7 @@ const GUEST = '198.51.100.1';
 
 beforeAll(() => cluster.form(1));
 
-test('a burst of connections fits into the queue of a node that accepts none', async () => {
+test('a burst of connections fits into the queue of a node that accepts none', LINUX_ONLY, async () => {
   const count = Math.min(800, Number(readFileSync('/proc/sys/net/core/somaxconn', 'utf8')));
   cluster.pause(1);
   const sockets = times(count, () => connect(cluster.node(1).ports.metadata, '127.0.0.1'));

@@ -8,7 +8,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send } from '../../harness/http.ts';
 import { metadctlProcess } from '../../harness/metadctl.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LINUX_ONLY, LONG_ONLY } from '../../skips.ts';
 import {
   LARGE_BRANCH,
   LARGEST_REQUESTS,
@@ -21,7 +21,7 @@ import {
 } from './largest-requests.ts';
 
 const cluster = useCluster();
-const OPTIONS = { ...LONG_ONLY, timeout: 900_000 };
+const OPTIONS = { ...LINUX_ONLY, ...LONG_ONLY, timeout: 900_000 };
 /** The readiness probe and the memory limit of the Helm chart. */
 const PROBE = { periodMs: 2000, timeoutMs: 2000, failureThreshold: 3 };
 const MEMORY_MIB = 768;

@@ -5,6 +5,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LINUX_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 
@@ -78,30 +79,38 @@ async function watchWith(script: string) {
   return { watching, running, ended };
 }
 
-test.for(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)('watch passes %s on to its program', async (signal) => {
-  const { watching, running, ended } = await watchWith(
-    `trap 'echo got ${signal}; exit' ${signal.slice(3)}; echo "pids: $$."; while :; do sleep 0.1; done`,
-  );
-  watching.signal(signal);
-  expect(await ended()).toMatchObject({ code: 0 });
-  expect(watching.log).toContain(`got ${signal}`);
-  expect(running()).toEqual([]);
-});
+test.for(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)(
+  'watch passes %s on to its program',
+  LINUX_ONLY,
+  async (signal) => {
+    const { watching, running, ended } = await watchWith(
+      `trap 'echo got ${signal}; exit' ${signal.slice(3)}; echo "pids: $$."; while :; do sleep 0.1; done`,
+    );
+    watching.signal(signal);
+    expect(await ended()).toMatchObject({ code: 0 });
+    expect(watching.log).toContain(`got ${signal}`);
+    expect(running()).toEqual([]);
+  },
+);
 
-test("watch ends its program's children: with a new session, without an environment, or without a parent", async () => {
-  const { watching, running, ended } = await watchWith(
-    'setsid sleep 120 & a=$!; env -i sleep 120 & b=$!; c=$(sleep 120 >&2 & echo $!); echo "pids: $$ $a $b $c."; wait',
-  );
-  expect(running()).toHaveLength(4);
-  watching.signal('SIGTERM');
-  expect(await ended()).toMatchObject({ code: 0 });
-  expect(running()).toEqual([]);
-});
+test(
+  "watch ends its program's children: with a new session, without an environment, or without a parent",
+  LINUX_ONLY,
+  async () => {
+    const { watching, running, ended } = await watchWith(
+      'setsid sleep 120 & a=$!; env -i sleep 120 & b=$!; c=$(sleep 120 >&2 & echo $!); echo "pids: $$ $a $b $c."; wait',
+    );
+    expect(running()).toHaveLength(4);
+    watching.signal('SIGTERM');
+    expect(await ended()).toMatchObject({ code: 0 });
+    expect(running()).toEqual([]);
+  },
+);
 
 test.for([
   ['after a while', false],
   ['at a second signal', true],
-] as const)('watch kills a program that ignores the signal %s', async ([, isRepeated]) => {
+] as const)('watch kills a program that ignores the signal %s', LINUX_ONLY, async ([, isRepeated]) => {
   const { watching, running, ended } = await watchWith(`trap '' TERM; sleep 120 & echo "pids: $$ $!."; wait`);
   watching.signal('SIGTERM');
   if (isRepeated) {

@@ -6,6 +6,7 @@ import { type ClusterMetrics, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { spawnMetad } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LINUX_ONLY } from '../../skips.ts';
 
 // A node that cannot run with its settings exits with one error message, which names the cause.
 
@@ -92,7 +93,7 @@ describe('a conflict:', () => {
     }
   });
 
-  test('a data directory that cannot be created is reported with the reason', async () => {
+  test('a data directory that cannot be created is reported with the reason', LINUX_ONLY, async () => {
     const file = join(cluster.scratch('taken'), 'file');
     writeFileSync(file, 'not a directory');
     for (const [dataDir, reason] of [

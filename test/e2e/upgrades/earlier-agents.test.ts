@@ -10,7 +10,7 @@ import { json, send } from '../../harness/http.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
+import { LINUX_ONLY, LONG_RUN, skipFor } from '../../skips.ts';
 
 // Nodes, agents and gateways of 0.9.0 know no patches.
 
@@ -18,6 +18,7 @@ const cluster = useCluster();
 const TEMPLATE = '{{range lsdir "/hosts"}}{{.}}={{getv (printf "/hosts/%s/ip" .)}} {{end}}';
 
 test('agents of 0.9.0 and new ones render the right files during an upgrade, directly and behind both gateways', {
+  ...LINUX_ONLY,
   ...skipFor(isLong || isShortPass ? (whyNoReleases() ?? missingGo) : LONG_RUN),
   timeout: 20 * 60_000,
 }, async () => {

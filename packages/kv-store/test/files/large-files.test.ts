@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { LINUX_ONLY } from '../../../../test/skips.ts';
 import { removeDatabase } from '../../src/files/durable-file.ts';
 import { noteReader } from '../../src/files/large-files.ts';
 
@@ -35,14 +36,14 @@ function countHandles(file: string): number {
   }).length;
 }
 
-test('the thread that removes a large database does not free its files', async () => {
+test('the thread that removes a large database does not free its files', LINUX_ONLY, async () => {
   const file = createDatabase(2 ** 30);
   removeDatabase(file);
   expect([existsSync(file), existsSync(`${file}-wal`), countHandles(file)]).toEqual([false, false, 2]);
   await expect.poll(() => countHandles(file)).toBe(0);
 });
 
-test('a thread that still reads a removed database does not have its last handles', async () => {
+test('a thread that still reads a removed database does not have its last handles', LINUX_ONLY, async () => {
   const [file, reader] = [createDatabase(2 ** 30), Promise.withResolvers<void>()];
   noteReader(file, reader.promise);
   noteReader(file, Promise.resolve());
@@ -53,7 +54,7 @@ test('a thread that still reads a removed database does not have its last handle
   await expect.poll(() => countHandles(file)).toBe(0);
 });
 
-test('a small database is freed at once', () => {
+test('a small database is freed at once', LINUX_ONLY, () => {
   const file = createDatabase(4096);
   removeDatabase(file);
   expect([existsSync(file), countHandles(file)]).toEqual([false, 0]);

@@ -3,6 +3,7 @@ import { duplexPair } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { LINUX_ONLY } from '../../../../../test/skips.ts';
 import { INVITED_LINK_PROOF } from '../../../src/server/peers/invited/learner-handshake.ts';
 import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../../src/server/peers/link.ts';
@@ -69,17 +70,23 @@ test.for([
   await until(() => expect(ends.socket.writable).toBe(false));
 });
 
-test.for([null, 'a'.repeat(32)])('a failed dial gives the reason of each address, case %#', async (token) => {
-  const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
-  const [peer, gone] = [await TestPeer.start({ node: 1, token }), await TestPeer.start({ node: 2 })];
-  const { port } = gone;
-  await gone.stop();
-  const lookup = (_host: string, _options: object, found: (error: null, all: object) => void): void =>
-    queueMicrotask(() => found(null, addresses));
-  const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
-  onTestFinished(() => spy.mockRestore());
-  expect(await peer.transport.identify(`twice.test:${port}`, LONG_MS)).toEqual({
-    type: 'failed',
-    reason: expect.stringContaining(`ECONNREFUSED 127.0.0.1:${port}, connect ECONNREFUSED 127.0.0.2:${port}`),
-  });
-});
+test.for([null, 'a'.repeat(32)])(
+  'a failed dial gives the reason of each address, case %#',
+  LINUX_ONLY,
+  async (token) => {
+    const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+    const [peer, gone] = [await TestPeer.start({ node: 1, token }), await TestPeer.start({ node: 2 })];
+    const { port } = gone;
+    await gone.stop();
+    const lookup = (_host: string, _options: object, found: (error: null, all: object) => void): void =>
+      queueMicrotask(() => found(null, addresses));
+    const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+    onTestFinished(() => spy.mockRestore());
+    expect(await peer.transport.identify(`twice.test:${port}`, LONG_MS)).toEqual({
+      type: 'failed',
+      reason: expect.stringContaining(
+        `ECONNREFUSED 127.0.0.1:${port}, connect ECONNREFUSED 127.0.0.2:${port}`,
+      ),
+    });
+  },
+);

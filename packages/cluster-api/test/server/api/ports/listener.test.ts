@@ -3,6 +3,7 @@ import { Agent, get, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { LINUX_ONLY } from '../../../../../../test/skips.ts';
 import { waitFor } from '../../../../../../test/wait-for.ts';
 import { Connections } from '../../../../src/server/api/ports/connections.ts';
 import { listen } from '../../../../src/server/api/ports/listener.ts';
@@ -257,7 +258,7 @@ describe('a client with too many connections', () => {
 
   const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
 
-  test('gets 429, and other clients are served', async () => {
+  test('gets 429, and other clients are served', LINUX_ONLY, async () => {
     const { port, leave } = await crowded(get('/held'));
     // The server reads a large request completely first, because a client may not read before it has sent everything.
     const body = 'x'.repeat(1024 * 1024);
@@ -297,7 +298,7 @@ describe('a client with too many connections', () => {
     for (const socket of held) socket.destroy();
   });
 
-  test('cannot block other clients with further connections', async () => {
+  test('cannot block other clients with further connections', LINUX_ONLY, async () => {
     const { port, leave } = await crowded(get('/held'));
     const unused = Array.from({ length: 200 }, () => connect(port, '127.0.0.1').on('error', () => undefined));
     await Promise.all(unused.slice(0, 100).map((socket) => once(socket, 'close')));
