@@ -63,6 +63,8 @@ function manifestOf(name: string, dir: string): object {
 }
 
 if (import.meta.main) {
+  // With another value, Vite would build the console for development, with the paths of this checkout.
+  process.env.NODE_ENV = 'production';
   const out = resolve(process.argv[2] ?? join(ROOT, 'dist/packages'));
   const work = mkdtempSync(join(tmpdir(), 'metad-packages-'));
   try {

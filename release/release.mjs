@@ -29,6 +29,9 @@ if (chosen.some((arch) => !known.includes(arch))) {
   process.exit(2);
 }
 
+// With another value, Vite would build the console for development, with the paths of this checkout.
+process.env.NODE_ENV = 'production';
+
 const out = join(ROOT, 'dist/release');
 const work = mkdtempSync(join(tmpdir(), 'metad-release-'));
 try {

@@ -12,7 +12,7 @@ test('a later build in another folder has the same checksums', async () => {
   const built = Object.keys(ARCHITECTURES).filter((arch) =>
     existsSync(join(RELEASE, `metad-${VERSION}-linux-${arch}.tar.xz`)),
   );
-  const elsewhere = { TZ: 'Pacific/Auckland', TMPDIR: '/var/tmp' };
+  const elsewhere = { NODE_ENV: 'development', TZ: 'Pacific/Auckland', TMPDIR: '/var/tmp' };
   await runIn(folder, `umask 077; npm run release -- ${built.join(' ')}`, elsewhere);
   const checksumsIn = (dir: string): string => readFileSync(join(dir, 'SHA256SUMS'), 'utf8');
   expect(checksumsIn(RELEASE)).toContain('.deb\n');
