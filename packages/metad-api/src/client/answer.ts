@@ -51,8 +51,13 @@ export type AttemptResult<T> =
   | { readonly type: 'done'; readonly value: T }
   /** Final: every other attempt would be refused too. */
   | { readonly type: 'refused'; readonly error: MetadError }
-  /** Another attempt may succeed. */
-  | { readonly type: 'failed'; readonly reason: string; readonly mayHaveApplied: boolean };
+  /** Another attempt may succeed. With `isPermanent`, it can succeed only at another endpoint. */
+  | {
+      readonly type: 'failed';
+      readonly reason: string;
+      readonly mayHaveApplied: boolean;
+      readonly isPermanent?: true;
+    };
 
 export function done<T>(value: T): AttemptResult<T> {
   return { type: 'done', value };
@@ -160,6 +165,19 @@ function messageOf(answer: NodeAnswer): string | null {
   return typeof document.message === 'string' ? document.message : null;
 }
 
+/** Returns the caller's mistake, if one explains why a read of the metadata API got a response without a version. */
+function mistakeShownBy(answer: NodeAnswer): string | null {
+  const { status, headers } = answer;
+  if (status === 414 || status === 431)
+    return `returned status ${status}: the path or the headers are too long`;
+  if (headers['x-metad-requestid'] === undefined || (status >= 400 && finalKind(status) === null))
+    return null;
+  // The errors of a metadata port have this header too, but they are plain text.
+  const isOtherPort = headers['x-metad-error'] === undefined || documentOf(answer) !== undefined;
+  if (isOtherPort) return 'this is not a metadata port; use the address in --listen of that node';
+  return status === 400 ? messageOf(answer) : null;
+}
+
 /**
  * Classifies the response to a read of the metadata API. A response without a version does not come from metad: the 404 of
  * a proxy does not mean that the path is missing. A response older than `minVersion` fails, so that a client's reads are
@@ -172,6 +190,8 @@ export function classifyState(
 ): AttemptResult<MetadataState> {
   const { status } = answer;
   const version = versionOf(answer);
+  const mistake = version === null ? mistakeShownBy(answer) : null;
+  if (mistake !== null) return { type: 'failed', reason: mistake, mayHaveApplied: false, isPermanent: true };
   if (version === null)
     return unusable(
       `returned status ${status} without an X-Metad-Version header, so it may not be a metad node`,

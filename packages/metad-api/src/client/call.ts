@@ -4,7 +4,7 @@ import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import { pause } from './node-ring.ts';
+import { pause, type RingNode } from './node-ring.ts';
 
 /** Options of every call. */
 export interface CallOptions {
@@ -55,6 +55,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
   let failures = 0;
   let mayHaveApplied = false;
   let reported: Failure | null = null;
+  const hopeless = new Set<RingNode>();
   for (;;) {
     const leftMs = timed.deadlineMs - performance.now();
     const sent = await attempts.send().catch((error: unknown) => {
@@ -72,6 +73,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
       const coversAllAttempts = plan.refusesAll?.(outcome.error) ?? false;
       throw afterAttempts(outcome.error, mayHaveApplied && !coversAllAttempts);
     }
+    if (outcome.isPermanent) connection.giveUp(attempt.node, outcome.reason, hopeless);
     mayHaveApplied ||= plan.isWrite && outcome.mayHaveApplied;
     if (isIdleClose(attempt)) continue;
     if (plan.isUnrepeatable && outcome.mayHaveApplied)

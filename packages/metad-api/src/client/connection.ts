@@ -1,8 +1,9 @@
 import type https from 'node:https';
 import { createTransport } from '#platform';
+import { AMOUNT, HEADERS, oneOf, TLS } from './checks.ts';
 import type { ExchangeLimits, NoAnswer, NodeAnswer, Outgoing, Signals, Transport } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import { type Backoff, NodeRing, pauseAfterMs, type RingNode } from './node-ring.ts';
+import { type Backoff, MAX_TIMER_MS, NodeRing, pauseAfterMs, type RingNode } from './node-ring.ts';
 import { type Port, Probes } from './probes.ts';
 import type { Session } from './session.ts';
 
@@ -39,6 +40,17 @@ export interface ConnectionOptions {
   /** TLS settings for `https` endpoints: the CA certificates to trust, and the client's own certificate. */
   readonly tls?: Pick<https.AgentOptions, 'ca' | 'cert' | 'key' | 'servername'> | undefined;
 }
+
+export const CONNECTION_RULES = {
+  startAt: oneOf('random', 'first'),
+  attemptTimeoutMs: AMOUNT,
+  connectTimeoutMs: AMOUNT,
+  maxResponseBytes: AMOUNT,
+  firstBackoffMs: AMOUNT,
+  maxBackoffMs: AMOUNT,
+  headers: HEADERS,
+  tls: TLS,
+};
 
 const DEFAULT_CONNECT_TIMEOUT_MS = 3000;
 const DEFAULT_MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
@@ -139,8 +151,9 @@ export class Connection {
   ): Promise<NodeAnswer | NoAnswer> {
     const target = url.pathname.replace(/\/$/, '') + request.target;
     const headers = { ...this.#headers, ...request.headers };
+    const timeLimitMs = Math.min(request.timeLimitMs, MAX_TIMER_MS);
     const options = { limits: this.#limits, signals: this.signals(signal) };
-    return this.#transport.exchange(url, { ...request, target, headers }, options);
+    return this.#transport.exchange(url, { ...request, target, headers, timeLimitMs }, options);
   }
 
   /** The number of nodes. */
@@ -156,6 +169,13 @@ export class Connection {
     const nowMs = performance.now();
     const waitMs = retryAfterMs(attempt);
     this.#ring.moveOn(attempt.node, { nowMs, notBeforeMs: waitMs === 0 ? 0 : nowMs + waitMs });
+  }
+
+  /** Adds a node at which a request can never succeed to `hopeless`. Throws once no other node is left. */
+  giveUp(node: RingNode, reason: string, hopeless: Set<RingNode>): void {
+    hopeless.add(node);
+    if (this.othersThan(node).every((other) => hopeless.has(other)))
+      throw new MetadError('invalid', `${node.url.origin}: ${reason}`);
   }
 
   /** All other nodes, whether or not they have failed lately. */

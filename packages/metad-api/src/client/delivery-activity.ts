@@ -1,4 +1,5 @@
 import type { CallOptions } from './call.ts';
+import { checkOptions, FLAG } from './checks.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
 import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
@@ -80,7 +81,7 @@ export class Fleet {
   async guests(options: CallOptions = {}): Promise<GuestCounts> {
     const document = await this.#calls.ask(
       { method: 'GET', target: '/v1/guests' },
-      { ...options, attemptTimeoutMs: GUESTS_ATTEMPT_MS },
+      { ...checkOptions(options), attemptTimeoutMs: GUESTS_ATTEMPT_MS },
     );
     return expectDocument(document, isGuestCounts, 'the counts of guests');
   }
@@ -101,21 +102,22 @@ export class Fleet {
    *
    * Fails with `notFound` at a node up to release 0.4.0.
    */
-  async roster({
-    name,
-    search,
-    network,
-    tenant,
-    state,
-    profile,
-    reboot,
-    sort,
-    descending,
-    natural,
-    cursor,
-    pageSize,
-    ...options
-  }: RosterOptions = {}): Promise<RosterPage> {
+  async roster(given: RosterOptions = {}): Promise<RosterPage> {
+    const {
+      name,
+      search,
+      network,
+      tenant,
+      state,
+      profile,
+      reboot,
+      sort,
+      descending,
+      natural,
+      cursor,
+      pageSize,
+      ...options
+    } = checkOptions(given, { descending: FLAG, natural: FLAG });
     const query = {
       name,
       search,
@@ -138,7 +140,7 @@ export class Fleet {
   }
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
-    const target = targetOf('/v1', route, { ...query, consistency: options.consistency });
+    const target = targetOf('/v1', route, { ...query, consistency: checkOptions(options).consistency });
     const { document, version } = await this.#calls.read(target, options);
     if (document !== null) return document;
     throw new MetadError('notFound', `this node has no /v1/${route}; upgrade it`, { status: 404, version });

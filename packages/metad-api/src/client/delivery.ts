@@ -1,4 +1,5 @@
 import { isString } from './answer.ts';
+import { check, checkOptions, FLAG, TEXTS, VERSION } from './checks.ts';
 import type { Claim } from './claim.ts';
 import { isList, isRecord } from './documents.ts';
 import { type Query, targetOf } from './exchange.ts';
@@ -277,7 +278,7 @@ export class Audience {
    * record, hosts that have no address yet, addresses without a host record, and address ranges.
    */
   async readersPage(path: string, options: PageOptions = {}): Promise<Page<Reader>> {
-    const { pageSize: limit = MAX_PAGE_READERS, cursor } = options;
+    const { pageSize: limit = MAX_PAGE_READERS, cursor } = checkOptions(options);
     const { document, version } = await this.#read('readers', path, { limit, cursor }, options);
     const page = expectDocument(document, isReaderPage, 'a page of readers');
     return { items: page.readers, cursor: page.cursor, version };
@@ -288,7 +289,7 @@ export class Audience {
    * happen during the iteration may or may not be included.
    */
   async *readers(path: string, options: PageOptions = {}): AsyncGenerator<Reader, void, undefined> {
-    let { cursor } = options;
+    let { cursor } = checkOptions(options);
     do {
       const page = await this.readersPage(path, { ...options, cursor });
       yield* page.items;
@@ -300,7 +301,8 @@ export class Audience {
    * Lists the latest metadata requests that guests have sent, collected from the reachable nodes. Needs no quorum.
    * Fails with `notFound` if the `host` option specifies a host that does not exist.
    */
-  async requests({ host, address, unknown, limit, ...options }: RequestOptions = {}): Promise<GuestRequests> {
+  async requests(given: RequestOptions = {}): Promise<GuestRequests> {
+    const { host, address, unknown, limit, ...options } = checkOptions(given, { unknown: FLAG });
     const query = { host, address, unknown: unknown ? 'true' : undefined, limit };
     const { document } = await this.#read('requests', '/', query, options);
     return expectDocument(document, isRequests, 'a list of requests');
@@ -313,10 +315,11 @@ export class Audience {
   rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
   /** With `applied: true`, a node of release 0.4.0 gives `invalid`. */
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
-  async rollout(
-    version: number,
-    { states, activeSeconds, pauseSeconds, limit, applied, ...options }: Partial<AppliedOptions> = {},
-  ): Promise<Rollout<AppliedState>> {
+  async rollout(version: number, given: Partial<AppliedOptions> = {}): Promise<Rollout<AppliedState>> {
+    const { states, activeSeconds, pauseSeconds, limit, applied, ...options } = checkOptions(given, {
+      states: TEXTS,
+      applied: FLAG,
+    });
     const query = {
       state: states?.join(),
       active: activeSeconds,
@@ -324,7 +327,12 @@ export class Audience {
       limit,
       applied: applied ? 'true' : undefined,
     };
-    const { document } = await this.#read('rollout', String(version), query, options);
+    const { document } = await this.#read(
+      'rollout',
+      String(check('the version', version, VERSION)),
+      query,
+      options,
+    );
     const rollout = expectDocument(document, isRollout, 'a rollout');
     // An older node ignores the parameter, and would pass hosts that were only sent the version.
     if (!applied || rollout.counts.applied !== undefined) return rollout;

@@ -4,6 +4,12 @@
 export type JsonValue =
   null | boolean | number | string | readonly JsonValue[] | { readonly [name: string]: JsonValue };
 
+/**
+ * Like `JsonValue`, but also accepts an object whose type is an `interface`. The client checks the fields of such an
+ * object at run time. The tag excludes promises, maps, sets and typed arrays.
+ */
+export type JsonInput = JsonValue | (object & { readonly [Symbol.toStringTag]?: never });
+
 export interface AccessRule {
   /** `*` matches any one name. */
   readonly path: string;
@@ -381,11 +387,11 @@ export type BatchCondition =
   | (ConditionTarget & { readonly equals: string });
 
 /** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts`, `/v1/profiles` or `/v1/ranges`. */
-export type BatchOperation =
+export type BatchOperation<Value = JsonValue> =
   /** Merges the value into the target. */
-  | { readonly put: string; readonly value: JsonValue }
+  | { readonly put: string; readonly value: Value }
   /** Replaces the target with the value. */
-  | { readonly post: string; readonly value: JsonValue }
+  | { readonly post: string; readonly value: Value }
   | {
       readonly delete: string;
       /** Deletes only these children. */
@@ -395,9 +401,9 @@ export type BatchOperation =
     };
 
 /** Changes parts of a host that exists. */
-export interface BatchPatch {
+export interface BatchPatch<Value = JsonValue> {
   readonly patch: string;
-  readonly value: JsonValue;
+  readonly value: Value;
 }
 
 /** The body of `POST /v1/undo` and of its preview. */

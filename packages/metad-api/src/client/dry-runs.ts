@@ -1,5 +1,6 @@
 import { isString, warningDetailsOf } from './answer.ts';
 import type { CallOptions } from './call.ts';
+import { checkOptions, FLAG } from './checks.ts';
 import type { Reach } from './delivery.ts';
 import {
   type Batch,
@@ -9,6 +10,7 @@ import {
   isDiff,
   isList,
   isRecord,
+  type JsonInput,
   type UndoBody,
 } from './documents.ts';
 import { targetOf } from './exchange.ts';
@@ -102,21 +104,18 @@ export class DryRuns {
    * mappings, rules, hosts, profiles and address ranges.
    */
   batch(
-    batch: Batch<BatchOperation | BatchPatch>,
+    batch: Batch<BatchOperation<JsonInput> | BatchPatch<JsonInput>>,
     options: PreviewOptions = {},
   ): Promise<WritePreview | null> {
     return this.#ask({ method: 'POST', target: '/v1/batch-preview', body: batch }, options);
   }
 
   /** Returns the changes and warnings that `manage.undo` would cause, without writing anything. */
-  undo(
+  async undo(
     version: number,
-    {
-      overwrite,
-      expose,
-      ...options
-    }: PreviewOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
+    given: PreviewOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
   ): Promise<WritePreview | null> {
+    const { overwrite, expose, ...options } = checkOptions(given, { overwrite: FLAG, expose: FLAG });
     return this.#ask(
       { method: 'POST', target: '/v1/undo-preview', body: { version, overwrite, expose } satisfies UndoBody },
       options,
@@ -129,8 +128,9 @@ export class DryRuns {
   async network(
     name: string,
     settings: NetworkSettings | null,
-    { onlyIf: condition, ...options }: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
+    given: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
   ): Promise<WritePreview | null> {
+    const { onlyIf: condition, ...options } = checkOptions(given);
     const target = targetOf('/v1/networks-preview', segmentOf(name));
     const method = settings === null ? 'DELETE' : 'PUT';
     const preview = await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
@@ -148,8 +148,9 @@ export class DryRuns {
   async networkPatch(
     name: string,
     changes: NetworkSettings,
-    { onlyIf: condition, ...options }: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
+    given: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
   ): Promise<WritePreview | null> {
+    const { onlyIf: condition, ...options } = checkOptions(given);
     const target = targetOf('/v1/networks-preview', segmentOf(name));
     return await this.#ask({ method: 'PATCH', target, body: changes, condition }, options);
   }
@@ -163,10 +164,8 @@ export class DryRuns {
     return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
   }
 
-  async #ask(
-    request: WriteRequest,
-    { reach, brief, ...options }: PreviewOptions,
-  ): Promise<WritePreview | null> {
+  async #ask(request: WriteRequest, given: PreviewOptions): Promise<WritePreview | null> {
+    const { reach, brief, ...options } = checkOptions(given, { reach: FLAG, brief: FLAG });
     const query = [reach && 'reach=true', brief && 'brief=true'].filter(Boolean).join('&');
     const target = query === '' ? request.target : `${request.target}?${query}`;
     try {

@@ -1,6 +1,7 @@
 import type http from 'node:http';
 import type https from 'node:https';
 import type { Readable } from 'node:stream';
+import { check, SCALAR, TEXT, TEXTS } from './checks.ts';
 import { MetadError } from './metad-error.ts';
 
 /** One request to one node. */
@@ -75,17 +76,19 @@ export type Query = Readonly<Record<string, string | number | null | undefined>>
 
 /** Builds the request target for a path below `prefix`. It encodes each path segment, and refuses `.` and `..`. */
 export function targetOf(prefix: string, path: string, query: Query = {}): string {
-  const segments = path.split('/').filter((segment) => segment !== '');
+  const segments = check('the path', path, TEXT)
+    .split('/')
+    .filter((segment) => segment !== '');
   if (segments.some((segment) => segment === '.' || segment === '..')) {
     throw new MetadError('invalid', `${JSON.stringify(path)} is not a valid path: it contains "." or ".."`);
   }
-  const encoded = segments.map((segment) => `/${encodeURIComponent(segment.toWellFormed())}`).join('');
+  const encoded = segments.map((segment) => `/${encodeURIComponent(segment)}`).join('');
   return `${prefix}${encoded}` === '' ? `/${searchOf(query)}` : `${prefix}${encoded}${searchOf(query)}`;
 }
 
 /** Builds a parameter that lists names. Throws when a name contains a comma, which separates them. */
 export function nameList(names: readonly string[]): string {
-  const invalid = names.find((name) => name.includes(','));
+  const invalid = check('the list of names', names, TEXTS).find((name) => name.includes(','));
   if (invalid === undefined) return names.join(',');
   throw new MetadError(
     'invalid',
@@ -96,7 +99,7 @@ export function nameList(names: readonly string[]): string {
 function searchOf(query: Query): string {
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined && value !== null) search.set(name, String(value));
+    if (value !== undefined && value !== null) search.set(name, String(check(name, value, SCALAR)));
   }
   return search.size === 0 ? '' : `?${search}`;
 }

@@ -7,6 +7,7 @@ import {
   unusable,
 } from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
+import { check, checkOptions, FLAG, FUNCTION, TEXT, VERSION } from './checks.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { type ChangePage, type HistoryTree, isChangePage } from './documents.ts';
 import { targetOf } from './exchange.ts';
@@ -47,8 +48,9 @@ const ATTEMPT_MS = 20_000;
 export async function* follow(
   connection: Connection,
   path: string,
-  options: FollowOptions,
+  given: FollowOptions,
 ): AsyncGenerator<FollowEvent, void, undefined> {
+  const options = checkOptions(given, { from: VERSION, partial: FLAG, onFailure: FUNCTION });
   const isEnded = () => connection.signals(options.signal).some(({ aborted }) => aborted);
   for (let { from } = options; !isEnded(); ) {
     const newest = connection.version;
@@ -78,7 +80,12 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
   const wait = from !== undefined && { from, wait: 'true', timeout: WAIT_SECONDS };
   const outgoing = {
     method: 'GET',
-    target: targetOf('/v1/changes', '/', { path, tree, partial: partial ? 'true' : undefined, ...wait }),
+    target: targetOf('/v1/changes', '/', {
+      path: check('the path', path, TEXT),
+      tree,
+      partial: partial ? 'true' : undefined,
+      ...wait,
+    }),
     headers: { accept: 'application/json' },
     timeLimitMs: WAIT_SECONDS * 1000 + ATTEMPT_MS,
   };

@@ -1,6 +1,7 @@
 import { type AttemptResult, classifyProblem, documentOf, done, unusable } from './answer.ts';
 import { backdatingSeconds } from './backdating.ts';
 import { type CallOptions, call } from './call.ts';
+import { jsonOf } from './checks.ts';
 import type { Connection } from './connection.ts';
 import { isRecord } from './documents.ts';
 import type { NodeAnswer } from './exchange.ts';
@@ -48,7 +49,7 @@ export class IdentityTokens {
     { algorithm, signal, timeoutMs }: IdentityTokenOptions & { readonly timeoutMs: number },
   ): Promise<IdentityToken> {
     signal?.throwIfAborted();
-    const body = JSON.stringify({ audience, algorithm });
+    const body = jsonOf({ audience, algorithm });
     let kept = this.#tokens.get(body);
     if (kept === undefined || leftMs(kept) < kept.renewalMs) {
       // Callers share a renewal, so the signal of one must not cancel it.

@@ -48,6 +48,7 @@ export type {
   Explanation,
   HistoryEntry,
   HistoryPage,
+  JsonInput,
   JsonValue,
   RecordChange,
   Refusal,

@@ -16,7 +16,8 @@ import {
 } from './answer.ts';
 import type { Knowledge } from './attempts.ts';
 import { type CallOptions, type CallPlan, call } from './call.ts';
-import { Connection, type ConnectionOptions } from './connection.ts';
+import { AMOUNT, checkOptions, checkWriteOptions, HEADER_VALUE, jsonOf } from './checks.ts';
+import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connection.ts';
 import { type DownloadPlan, download } from './download.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { type FollowEvent, type FollowOptions, follow } from './follow.ts';
@@ -145,15 +146,11 @@ export class ManageCalls {
   readonly #beforeWriteTo: ManageConnectionOptions['beforeWriteTo'];
   readonly #onOverload: ManageConnectionOptions['onOverload'];
 
-  constructor({
-    token,
-    author,
-    beforeWrite,
-    beforeWriteTo,
-    onOverload,
-    headers,
-    ...options
-  }: ManageConnectionOptions) {
+  constructor(given: ManageConnectionOptions) {
+    const { token, author, beforeWrite, beforeWriteTo, onOverload, headers, ...options } = checkOptions(
+      given,
+      { ...CONNECTION_RULES, token: HEADER_VALUE },
+    );
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#connection = new Connection(
       { ...options, headers: { ...headers, ...authorization } },
@@ -175,17 +172,13 @@ export class ManageCalls {
   /** The response is at least as new as every earlier response, except when `isPast` reads an earlier version. */
   async read(
     target: string,
-    {
-      isPast = false,
-      isBinary = false,
-      attemptTimeoutMs,
-      ...options
-    }: CallOptions & {
+    given: CallOptions & {
       readonly isPast?: boolean;
       readonly isBinary?: boolean;
       readonly attemptTimeoutMs?: number;
     },
   ): Promise<ReadAnswer> {
+    const { isPast = false, isBinary = false, attemptTimeoutMs, ...options } = checkOptions(given);
     const known = this.version;
     const minVersion = isPast ? 0 : known;
     const seen = known === 0 ? {} : { 'x-metad-version': String(known) };
@@ -210,11 +203,12 @@ export class ManageCalls {
   }
 
   async #write<T extends WriteResult>(
-    { method, target, body, condition, isVersioned = typeof condition === 'object' }: WriteRequest,
-    options: WriteOptions,
+    request: WriteRequest,
+    given: WriteOptions,
     classify: (answer: NodeAnswer) => AttemptResult<T>,
   ): Promise<T> {
-    const { author = this.#author, idempotencyKey = randomKey() } = options;
+    const { method, target, body, condition, isVersioned = typeof condition === 'object' } = request;
+    const { author = this.#author, idempotencyKey = randomKey(), ...options } = checkWriteOptions(given);
     const headers = {
       accept: 'application/json',
       'idempotency-key': idempotencyKey,
@@ -222,7 +216,7 @@ export class ManageCalls {
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       ...conditionHeader(condition),
     };
-    const text = body === undefined ? undefined : JSON.stringify(body);
+    const text = 'body' in request ? jsonOf(body) : undefined;
     const result = await this.#call({
       outgoing: { method, target, headers, body: text },
       isWrite: true,
@@ -246,7 +240,7 @@ export class ManageCalls {
       ...conditionHeader(condition),
     };
     return await this.#call({
-      outgoing: { method, target, headers, body: JSON.stringify(body) },
+      outgoing: { method, target, headers, body: body === undefined ? undefined : jsonOf(body) },
       isWrite: false,
       options,
       classify: (answer) =>
@@ -259,7 +253,7 @@ export class ManageCalls {
    * looks for a current node, for two reasons. A stale node would serve a read from its outdated view. And a change must not
    * be sent to a hung node, which could apply it on waking up: nodes up to release 0.9.0 ignore its idempotency key.
    */
-  ask(
+  async ask(
     {
       method,
       target,
@@ -271,12 +265,15 @@ export class ManageCalls {
       knowledgeOf,
       isUnrepeatable,
     }: AskRequest,
-    { attemptTimeoutMs, ...options }: CallOptions & { readonly attemptTimeoutMs?: number },
+    given: CallOptions & { readonly attemptTimeoutMs?: number },
   ): Promise<unknown> {
+    const { attemptTimeoutMs, ...options } = checkOptions(isWrite ? checkWriteOptions(given) : given, {
+      attemptTimeoutMs: AMOUNT,
+    });
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
     const headers = { ...JSON_HEADERS, ...own, ...author, ...(hasKey && { 'idempotency-key': randomKey() }) };
-    const outgoing = { method, target, headers, body: JSON.stringify(body) };
+    const outgoing = { method, target, headers, body: body === undefined ? undefined : jsonOf(body) };
     return this.#call({
       outgoing,
       isWrite,
@@ -291,11 +288,11 @@ export class ManageCalls {
   }
 
   /** Reads a plain text without a version of the state, such as the node's metrics. */
-  text(target: string, options: CallOptions): Promise<string> {
+  async text(target: string, options: CallOptions): Promise<string> {
     return this.#call({
       outgoing: { method: 'GET', target, headers: { accept: 'application/json' } },
       isWrite: false,
-      options,
+      options: checkOptions(options),
       classify: (answer) => (answer.status === 200 ? done(answer.text) : classifyProblem(answer)),
     });
   }
@@ -303,9 +300,14 @@ export class ManageCalls {
   watch(
     tree: string,
     path: string,
-    options: WatchOptions & Pick<WatchSettings, 'network'>,
+    options: WatchOptions,
+    fixed: Pick<WatchSettings, 'network' | 'waitSeconds'>,
   ): AsyncGenerator<MetadataState, void, undefined> {
-    return watch(this.#connection, path, { ...options, tree, attemptTimeoutMs: WATCH_ATTEMPT_TIMEOUT_MS });
+    return watch(this.#connection, path, options, {
+      ...fixed,
+      tree,
+      attemptTimeoutMs: WATCH_ATTEMPT_TIMEOUT_MS,
+    });
   }
 
   follow(path: string, options: FollowOptions): AsyncGenerator<FollowEvent, void, undefined> {

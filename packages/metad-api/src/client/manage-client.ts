@@ -1,5 +1,6 @@
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
+import { check, checkOptions, FIELDS, FLAG, OBJECT, TEXT } from './checks.ts';
 import { Audience } from './delivery.ts';
 import { Fleet } from './delivery-activity.ts';
 import {
@@ -16,6 +17,7 @@ import {
   isHistoryPage,
   isRecord,
   isRuleSets,
+  type JsonInput,
   type RuleSets,
   type UndoBody,
 } from './documents.ts';
@@ -149,7 +151,7 @@ export class MetadManageClient {
   readonly fleet: Fleet;
   readonly #calls: ManageCalls;
 
-  /** Throws a TypeError when an endpoint is not a URL. */
+  /** Throws a TypeError when an endpoint is not a URL, and a `MetadError` when another option is invalid. */
   constructor(options: ManageConnectionOptions) {
     this.#calls = new ManageCalls(options);
     this.data = new ManagedTree(this.#calls, 'data');
@@ -161,7 +163,7 @@ export class MetadManageClient {
     this.clients = new ManagedList(this.#calls, {
       name: 'clients',
       isItem: isUnnamedClient,
-      filtersOf: ({ macs }) => ({ macs: macs ? 'true' : undefined }),
+      filtersOf: ({ macs }) => ({ macs: check('macs', macs, FLAG) ? 'true' : undefined }),
     });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedNetworks(this.#calls, NETWORKS);
@@ -189,13 +191,17 @@ export class MetadManageClient {
   async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {
     // This read only checks that the cluster knows networks: it fails below feature level 3. A node of release 0.2.0
     // would ignore the network, and change the mappings of the default one.
-    await this.clients.page({ ...options, pageSize: 1 });
-    return new ManagedTree(this.#calls, 'mapping', network);
+    await this.clients.page({ ...checkOptions(options), pageSize: 1 });
+    return new ManagedTree(this.#calls, 'mapping', check('the network', network, TEXT));
   }
 
   /** Applies several writes as one transaction: either all of them are applied, as a single version, or none is. */
-  batch(batch: Batch<BatchOperation | BatchPatch>, options: WriteOptions = {}): Promise<WriteResult> {
-    const isVersioned = batch.if?.every((condition) => 'version' in condition) ?? false;
+  async batch(
+    batch: Batch<BatchOperation<JsonInput> | BatchPatch<JsonInput>>,
+    options: WriteOptions = {},
+  ): Promise<WriteResult> {
+    const conditions = check('the batch', batch, FIELDS).if;
+    const isVersioned = Array.isArray(conditions) && conditions.every((one) => 'version' in Object(one));
     return this.#calls.write({ method: 'POST', target: '/v1/batch', body: batch, isVersioned }, options);
   }
 
@@ -205,14 +211,11 @@ export class MetadManageClient {
    * `overwrite` to undo anyway), or if newer access rules or mappings could reveal the old values to clients (pass
    * `expose` to undo anyway).
    */
-  undo(
+  async undo(
     version: number,
-    {
-      overwrite,
-      expose,
-      ...options
-    }: WriteOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
+    given: WriteOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
   ): Promise<WriteResult> {
+    const { overwrite, expose, ...options } = checkOptions(given, { overwrite: FLAG, expose: FLAG });
     const body: UndoBody = { version, overwrite, expose };
     return this.#calls.write({ method: 'POST', target: '/v1/undo', body }, options);
   }
@@ -245,10 +248,11 @@ export class MetadManageClient {
    * with a client's address. For example, use `/10.0.0.1` for that client, or `/10.0.0.1/node` for the key `node` of
    * its mapping.
    */
-  async history(
-    path = '/',
-    { tree, before, limit, partial, author, owners, ...rest }: HistoryOptions = {},
-  ): Promise<HistoryPage> {
+  async history(path = '/', given: HistoryOptions = {}): Promise<HistoryPage> {
+    const { tree, before, limit, partial, author, owners, ...rest } = checkOptions(given, {
+      partial: FLAG,
+      owners: FLAG,
+    });
     const { consistency, ...options } = rest;
     const target = targetOf('/v1/history', path, {
       tree,
@@ -276,10 +280,9 @@ export class MetadManageClient {
    * Returns one page of the differences between two versions. Fails with `gone` if the version `from` is no longer in
    * the history.
    */
-  async diff(
-    { from, to, path, tree, limit, cursor }: DiffQuery,
-    { consistency, ...options }: ManageReadOptions = {},
-  ): Promise<Diff> {
+  async diff(query: DiffQuery, given: ManageReadOptions = {}): Promise<Diff> {
+    const { consistency, ...options } = checkOptions(given);
+    const { from, to, path, tree, limit, cursor } = check('the query', query, OBJECT);
     const target = targetOf('/v1/diff', '/', { from, to, path, tree, limit, cursor, consistency });
     const { document } = await this.#calls.read(target, options);
     return expectDocument(document, isDiff, 'a list of differences');
@@ -290,9 +293,11 @@ export class MetadManageClient {
    * or forbid that access.
    */
   async explain(
-    { ip, path, limit }: { readonly ip: string; readonly path?: string; readonly limit?: number },
-    { consistency, ...options }: ManageReadOptions = {},
+    query: { readonly ip: string; readonly path?: string; readonly limit?: number },
+    given: ManageReadOptions = {},
   ): Promise<Explanation> {
+    const { consistency, ...options } = checkOptions(given);
+    const { ip, path, limit } = check('the query', query, OBJECT);
     const target = targetOf('/v1/explain', '/', { ip, path, limit, consistency });
     const { document } = await this.#calls.read(target, options);
     return expectDocument(document, isExplanation, 'an explanation');
@@ -303,9 +308,11 @@ export class MetadManageClient {
    * preview a write, use `manage.dryRun` instead.
    */
   async preview(
-    { ip, path }: { readonly ip: string; readonly path: string },
-    { consistency, ...options }: ManageReadOptions = {},
+    query: { readonly ip: string; readonly path: string },
+    given: ManageReadOptions = {},
   ): Promise<MetadataState> {
+    const { consistency, ...options } = checkOptions(given);
+    const { ip, path } = check('the query', query, OBJECT);
     const target = targetOf('/v1/preview', path, { ip, consistency });
     return expectState(await this.#calls.read(target, options));
   }
@@ -329,18 +336,16 @@ export class ManagedRules {
    * `10.0.0.5`, not of host names. If you omit `hosts`, the result covers all IP addresses in `network`, or in the
    * default network if you omit `network` too.
    */
-  async get({
-    hosts,
-    network,
-    consistency,
-    ...options
-  }: ManageReadOptions & {
-    readonly hosts?: readonly string[] | undefined;
-    readonly network?: string | undefined;
-  } = {}): Promise<{
+  async get(
+    given: ManageReadOptions & {
+      readonly hosts?: readonly string[] | undefined;
+      readonly network?: string | undefined;
+    } = {},
+  ): Promise<{
     readonly rules: RuleSets;
     readonly version: number;
   }> {
+    const { hosts, network, consistency, ...options } = checkOptions(given);
     // An empty parameter means all clients. A comma alone selects no client.
     const addresses = hosts === undefined ? undefined : nameList(hosts) || ',';
     const target = targetOf('/v1/rule', '/', { hosts: addresses, network, consistency });
@@ -352,7 +357,8 @@ export class ManagedRules {
    * Replaces all access rules of each client that is listed in `rules`. The rules of other clients do not change. If
    * you pass `onlyIf`, the condition must be true for the rules of every listed client.
    */
-  set(rules: RuleSets, { onlyIf, ...options }: TreeWriteOptions = {}): Promise<WriteResult> {
+  async set(rules: RuleSets, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     return this.#calls.write({ method: 'PUT', target: '/v1/rule', body: rules, condition: onlyIf }, options);
   }
 
@@ -360,10 +366,8 @@ export class ManagedRules {
    * Deletes the access rules of the clients in `hosts`. Despite its name, `hosts` is a list of client addresses, such
    * as `10.0.0.5`, not of host names.
    */
-  async delete(
-    hosts: readonly string[],
-    { onlyIf, ...options }: TreeWriteOptions = {},
-  ): Promise<WriteResult> {
+  async delete(hosts: readonly string[], given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     const target = targetOf('/v1/rule', '/', { hosts: nameList(hosts) });
     return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }

@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import type { BackupRecord, PlaceOfBackup } from './backup-places.ts';
 import type { CallOptions } from './call.ts';
+import { check, checkOptions, FLAG, TEXT } from './checks.ts';
 import { type ClusterStatus, knowledgeOf } from './cluster-status.ts';
 import { isRecord } from './documents.ts';
 import type { DownloadPlan } from './download.ts';
@@ -44,10 +45,8 @@ export class ManagedBackups {
     return this.#backup(options, { read, returnsBody: false });
   }
 
-  #backup<T>(
-    { local = false, ...options }: BackupOptions,
-    reading: Pick<DownloadPlan<T>, 'read' | 'returnsBody'>,
-  ): Promise<T> {
+  async #backup<T>(given: BackupOptions, reading: Pick<DownloadPlan<T>, 'read' | 'returnsBody'>): Promise<T> {
+    const { local = false, ...options } = checkOptions(given, { local: FLAG });
     const target = `/v1/cluster/backup?consistency=${local ? 'local' : 'linearizable'}`;
     return this.#calls.download(target, options, { ...reading, choosesNode: !local });
   }
@@ -78,7 +77,7 @@ export class ManagedBackups {
    * Needs the scope `admin` and feature level 6.
    */
   async retireBackupPlace(name: string, options: CallOptions = {}): Promise<void> {
-    const target = targetOf('/v1/cluster/backup-places', '', { name });
+    const target = targetOf('/v1/cluster/backup-places', '', { name: check('the name', name, TEXT) });
     try {
       await this.#calls.ask({ method: 'DELETE', target, hasKey: true }, options);
     } catch (error) {

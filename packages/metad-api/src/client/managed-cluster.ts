@@ -1,4 +1,5 @@
 import type { CallOptions } from './call.ts';
+import { AMOUNT, check, checkOptions, type Rule, TEXT } from './checks.ts';
 import { type ClusterStatus, isStatusAnswer, isStatusList, knowledgeOf } from './cluster-status.ts';
 import { type Comparison, isComparisonAnswer } from './comparison.ts';
 import { isRecord } from './documents.ts';
@@ -17,6 +18,12 @@ const SNAPSHOT_LIMITS = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAP
 
 /** The time that a node has to respond after a CPU profile. It is longer than the node waits for a stuck thread. */
 const DEBUG_GRACE_MS = 15_000;
+
+const STATUS: Rule = [
+  'the result of status()',
+  (status) => !status || isRecord(Object(status).membership_config),
+];
+const MAP: Rule = ['a Map', (map) => Symbol.iterator in Object(map)];
 
 /** The diagnostics of one thread of a node. The fields inside these documents can change between releases. */
 export interface ThreadDiagnostics {
@@ -134,7 +141,7 @@ export class ManagedCluster extends ManagedBackups {
    * second time.
    */
   transferLeader(to: number | null, options: MembershipOptions = {}): Promise<void> {
-    return this.#change('transfer-leader', to, { ...options, isUnrepeatable: to === null });
+    return this.#change('transfer-leader', to, options, to === null);
   }
 
   /**
@@ -182,7 +189,7 @@ export class ManagedCluster extends ManagedBackups {
 
   /** Revokes an invitation. Learners that have already joined with the invitation stay members. */
   async revokeInvitation(id: string, options: CallOptions = {}): Promise<Invitation> {
-    const target = `${INVITATIONS}/${encodeURIComponent(id)}`;
+    const target = `${INVITATIONS}/${encodeURIComponent(check('the id', id, TEXT))}`;
     const document = await this.#calls.ask(
       { method: 'DELETE', target, hasAuthor: true, hasKey: true },
       options,
@@ -202,25 +209,23 @@ export class ManagedCluster extends ManagedBackups {
    * Tells the responding node that members have moved to new addresses. `addresses` maps member ids to addresses. The
    * call works without a leader; the next leader stores the addresses in the cluster's membership.
    */
-  moveMembers(addresses: ReadonlyMap<number, string>, options: MembershipOptions = {}): Promise<void> {
-    return this.#change('moved', [...addresses], options);
+  async moveMembers(addresses: ReadonlyMap<number, string>, options: MembershipOptions = {}): Promise<void> {
+    return this.#change('moved', [...check('the addresses', addresses, MAP)], options);
   }
 
   /**
    * Bootstraps a new cluster from nodes with empty data directories. `without` lists the ids of members to leave out, such
    * as `3,4`.
    */
-  found({
-    without,
-    ...options
-  }: CallOptions & { readonly without?: string | undefined } = {}): Promise<void> {
+  async found(given: CallOptions & { readonly without?: string | undefined } = {}): Promise<void> {
+    const { without, ...options } = checkOptions(given);
     return this.#change(targetOf('found', '', { without }), undefined, options);
   }
 
   /** Takes a snapshot on the responding node, so that the node can compact its Raft log. */
   async takeSnapshot(options: CallOptions = {}): Promise<Snapshot> {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
-    const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...options });
+    const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...checkOptions(options) });
     return expectDocument(document, isSnapshot, 'a description of a snapshot').Ok;
   }
 
@@ -230,10 +235,8 @@ export class ManagedCluster extends ManagedBackups {
    * to the id of a voter whose data is correct; every node with different data then replaces its own copy. Needs
    * feature level 6.
    */
-  async compare({
-    trust,
-    ...options
-  }: CallOptions & { readonly trust?: number | undefined } = {}): Promise<Comparison> {
+  async compare(given: CallOptions & { readonly trust?: number | undefined } = {}): Promise<Comparison> {
+    const { trust, ...options } = checkOptions(given);
     const document = await this.#calls.ask(
       { method: 'POST', target: '/v1/cluster/compare', body: trust === undefined ? {} : { trust } },
       { ...SNAPSHOT_LIMITS, ...options },
@@ -245,7 +248,7 @@ export class ManagedCluster extends ManagedBackups {
   async shrink(options: CallOptions = {}): Promise<FileSizes> {
     const document = await this.#calls.ask(
       { method: 'POST', target: '/v1/cluster/shrink' },
-      { ...SNAPSHOT_LIMITS, ...options },
+      { ...SNAPSHOT_LIMITS, ...checkOptions(options) },
     );
     return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
   }
@@ -255,7 +258,8 @@ export class ManagedCluster extends ManagedBackups {
    * The result contains no secrets. Needs the scope `admin`.
    */
   async debug(durationMs: number, options: CallOptions = {}): Promise<NodeDiagnostics> {
-    const timeoutMs = options.timeoutMs ?? durationMs + DEBUG_GRACE_MS;
+    const timeoutMs =
+      checkOptions(options).timeoutMs ?? check('the duration', durationMs, AMOUNT) + DEBUG_GRACE_MS;
     const document = await this.#calls.ask(
       { method: 'POST', target: '/v1/cluster/debug', body: { duration_ms: durationMs }, isWrite: false },
       { ...options, timeoutMs, attemptTimeoutMs: timeoutMs },
@@ -266,8 +270,10 @@ export class ManagedCluster extends ManagedBackups {
   async #change(
     name: string,
     body: unknown,
-    { isUnrepeatable, basedOn, ...options }: MembershipOptions & { readonly isUnrepeatable?: boolean },
+    given: MembershipOptions,
+    isUnrepeatable = false,
   ): Promise<void> {
+    const { basedOn, ...options } = checkOptions(given, { basedOn: STATUS });
     const headers = basedOn
       ? { 'x-metad-if-membership': `${basedOn.current_term}-${basedOn.membership_config.log_id?.index ?? 0}` }
       : {};

@@ -1,3 +1,4 @@
+import { check, checkOptions, SCALAR } from './checks.ts';
 import { isRecord, isTextOrNull } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
@@ -59,7 +60,8 @@ export class ManagedCredentials {
   /**
    * Returns the name and the scopes (permissions) of this client's own credential. No particular scope is required.
    */
-  async whoami({ consistency, ...options }: ManageReadOptions = {}): Promise<OwnCredential> {
+  async whoami(given: ManageReadOptions = {}): Promise<OwnCredential> {
+    const { consistency, ...options } = checkOptions(given);
     const { document, version } = await this.#calls.read(
       targetOf('/v1/whoami', '/', { consistency }),
       options,
@@ -69,7 +71,8 @@ export class ManagedCredentials {
   }
 
   /** Lists the credentials with their scopes (permissions) and expiration times. The tokens are not returned. */
-  async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
+  async list(given: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
+    const { consistency, ...options } = checkOptions(given);
     const { document } = await this.#calls.read(targetOf('/v1/credentials', '/', { consistency }), options);
     return expectDocument(document, isCredentialList, 'a list of credentials').credentials;
   }
@@ -94,14 +97,15 @@ export class ManagedCredentials {
    */
   async revoke(
     name: string,
-    { keep, ...options }: WriteOptions & { readonly keep?: 'newest' | undefined } = {},
+    given: WriteOptions & { readonly keep?: 'newest' | undefined } = {},
   ): Promise<WriteResult> {
+    const { keep, ...options } = checkOptions(given);
     return this.#calls.write({ method: 'DELETE', target: targetOfName(name, keep) }, options);
   }
 }
 
 function targetOfName(name: string, keep?: 'newest'): string {
-  return targetOf('/v1/credentials', `/${name}`, { keep });
+  return targetOf('/v1/credentials', `/${check('the name', name, SCALAR)}`, { keep });
 }
 
 /** The response body of `PUT /v1/credentials/NAME`. */

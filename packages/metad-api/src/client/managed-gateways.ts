@@ -1,4 +1,5 @@
 import type { CallOptions } from './call.ts';
+import { check, checkOptions, FIELDS } from './checks.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import type { DriveState } from './delivery-vms.ts';
 import { isList, isRecord } from './documents.ts';
@@ -196,7 +197,8 @@ export class ManagedGateways {
   }
 
   /** Lists the keys of all gateways, sorted by gateway name and then from oldest to newest. */
-  async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
+  async list(given: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
+    const { consistency, ...options } = checkOptions(given);
     const target = targetOf('/v1/gateways', '/', { consistency });
     const { document, version } = await this.#calls.read(target, options);
     if (document === null)
@@ -217,8 +219,9 @@ export class ManagedGateways {
    */
   async remove(
     name: string,
-    { keep, ...options }: WriteOptions & { readonly keep?: 'newest' | undefined } = {},
+    given: WriteOptions & { readonly keep?: 'newest' | undefined } = {},
   ): Promise<WriteResult> {
+    const { keep, ...options } = checkOptions(given);
     return this.#calls.write({ method: 'DELETE', target: targetOfName(name, keep) }, options);
   }
 
@@ -248,11 +251,11 @@ export class ManagedGateways {
    * of it. Fails with `unknownOutcome` if the cluster was restored from a backup in the meantime, or after `timeoutMs`
    * (default: one minute). A timeout does not revert the change.
    */
-  waitUntilApplied(
+  async waitUntilApplied(
     result: Pick<AssignmentResult, 'gateways' | 'revision' | 'cluster'>,
     options: CallOptions = {},
   ): Promise<{ readonly off: readonly string[]; readonly refused: readonly SkippedGateway[] }> {
-    return pollUntilApplied(this, result, options);
+    return pollUntilApplied(this, check('the result', result, FIELDS), checkOptions(options));
   }
 
   /**

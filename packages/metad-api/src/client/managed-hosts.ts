@@ -1,8 +1,9 @@
 import { toBase64 } from '#platform';
 import { isString } from './answer.ts';
 import type { CallOptions } from './call.ts';
+import { check, checkOptions, FIELDS, FLAG } from './checks.ts';
 import type { HostCondition } from './delivery-vms.ts';
-import type { JsonValue } from './documents.ts';
+import type { JsonInput } from './documents.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import type { HostMemberChanges, HostMembers } from './host-members.ts';
@@ -124,7 +125,7 @@ export interface HostPatch extends HostMemberChanges {
   /** Replaces these items of the host's `next`. Needs feature level 4. */
   readonly next?: Readonly<Record<string, Grant>> | undefined;
   /** Replaces the host's data, at `/nodes/NAME`. */
-  readonly data?: JsonValue | undefined;
+  readonly data?: JsonInput | undefined;
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
   /** Null: the host gets no identity tokens. */
   readonly identity?: (Pick<HostIdentity, 'audiences'> & Partial<HostIdentity>) | null | undefined;
@@ -201,8 +202,9 @@ export class ManagedFileOwners<
    */
   override async delete(
     name: string,
-    { data, onlyIf, ...options }: TreeWriteOptions & { readonly data?: boolean | undefined } = {},
+    given: TreeWriteOptions & { readonly data?: boolean | undefined } = {},
   ): Promise<WriteResult> {
+    const { data, onlyIf, ...options } = checkOptions(given, { data: FLAG });
     const target = this.target(name, { data: data ? 'true' : undefined });
     return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
@@ -217,8 +219,9 @@ export class ManagedFileOwners<
   async file(
     name: string,
     file: BootFile,
-    { consistency, sha256, ...options }: ManageReadOptions & { readonly sha256?: string | undefined } = {},
+    given: ManageReadOptions & { readonly sha256?: string | undefined } = {},
   ): Promise<RecordState<Uint8Array>> {
+    const { consistency, sha256, ...options } = checkOptions(given);
     const content = sha256 === undefined ? '' : `/sha256/${segmentOf(sha256)}`;
     const target = this.target(name, { consistency }, `files/${segmentOf(file)}${content}`);
     const { document, version } = await this.calls.read(target, { ...options, isBinary: true });
@@ -246,7 +249,7 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
       name: 'hosts',
       isItem: isHost,
       filtersOf: ({ prefix, search, network, profile, tenant, address, id, instanceId, conditions }) => ({
-        conditions: conditions ? 'true' : undefined,
+        conditions: check('conditions', conditions, FLAG) ? 'true' : undefined,
         profile,
         tenant,
         prefix,
@@ -280,8 +283,9 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
   async bind(
     name: string,
     address: string,
-    { takeOver, onlyIf, ...options }: TreeWriteOptions & Pick<HostPatch, 'takeOver'> = {},
+    given: TreeWriteOptions & Pick<HostPatch, 'takeOver'> = {},
   ): Promise<WriteResult> {
+    const { takeOver, onlyIf, ...options } = checkOptions(given, { takeOver: FLAG });
     const target = this.target(
       name,
       { take_over: takeOver ? 'true' : undefined },
@@ -291,11 +295,8 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
   }
 
   /** Removes an address from a host, if the host has that address. The host record stays, even without addresses. */
-  async release(
-    name: string,
-    address: string,
-    { onlyIf, ...options }: TreeWriteOptions = {},
-  ): Promise<WriteResult> {
+  async release(name: string, address: string, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     const target = this.target(name, {}, `addresses/${segmentOf(address)}`);
     return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
@@ -307,13 +308,10 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
    * delete the listed hosts, pass the returned `version` in `onlyIf`, so that a host that has changed since is kept.
    * Needs feature level 7.
    */
-  async orphans({
-    network,
-    timeoutMs = ORPHANS_TIMEOUT_MS,
-    ...options
-  }: CallOptions & { readonly network?: string | undefined } = {}): Promise<
-    OrphanList & { readonly version: number }
-  > {
+  async orphans(
+    given: CallOptions & { readonly network?: string | undefined } = {},
+  ): Promise<OrphanList & { readonly version: number }> {
+    const { network, timeoutMs = ORPHANS_TIMEOUT_MS, ...options } = checkOptions(given);
     const target = targetOf('/v1/orphans', '/', { network });
     const { document, version } = await this.calls
       .read(target, { ...options, timeoutMs, attemptTimeoutMs: ORPHANS_ATTEMPT_MS })
@@ -339,9 +337,10 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     method: 'PUT' | 'PATCH',
     name: string,
     patch: HostPatch,
-    { onlyIf, ...options }: TreeWriteOptions,
+    given: TreeWriteOptions,
   ): Promise<HostWriteResult> {
-    const body: HostBody = { ...patch, cloudInit: patch.cloudInit && encodeFiles(patch.cloudInit) };
+    const { onlyIf, ...options } = checkOptions(given);
+    const body: HostBody = withEncodedFiles(patch);
     const request = { method, target: this.target(name), body, condition: onlyIf };
     const { document, ...result } = await this.calls.make(request, options);
     return { ...result, host: isHost(document) ? document : null };
@@ -358,9 +357,17 @@ export interface HostBody extends Omit<HostPatch, 'cloudInit'> {
   readonly cloudInit?: { readonly [file in BootFile]?: string | EncodedFile | undefined } | undefined;
 }
 
-export function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): HostBody['cloudInit'] {
+/** Turns the settings of a host or a profile into a request body. */
+export function withEncodedFiles<T extends Pick<HostPatch, 'cloudInit'>>(
+  settings: T,
+): Omit<T, 'cloudInit'> & Pick<HostBody, 'cloudInit'> {
+  const { cloudInit } = check('the settings', settings, FIELDS);
+  return { ...settings, cloudInit: cloudInit && encodeFiles(cloudInit) };
+}
+
+function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): HostBody['cloudInit'] {
   return Object.fromEntries(
-    Object.entries(files).map(([name, content]) => [
+    Object.entries(check('cloudInit', files, FIELDS)).map(([name, content]) => [
       name,
       content instanceof Uint8Array ? { base64: toBase64(content) } : content,
     ]),

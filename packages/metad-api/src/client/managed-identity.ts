@@ -1,4 +1,5 @@
 import { isString } from './answer.ts';
+import { check, checkOptions, TEXT } from './checks.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
@@ -68,7 +69,8 @@ export class ManagedIdentity {
    * Returns the settings for identity tokens, and the list of signing keys. `settings` is null if identity tokens are
    * turned off.
    */
-  async get({ consistency, ...options }: ManageReadOptions = {}): Promise<IdentityState> {
+  async get(given: ManageReadOptions = {}): Promise<IdentityState> {
+    const { consistency, ...options } = checkOptions(given);
     const { document } = await this.#calls.read(targetOf(ROUTE, '/', { consistency }), options);
     return expectDocument(document, isIdentityState, 'the settings and keys for identity tokens');
   }
@@ -93,10 +95,8 @@ export class ManagedIdentity {
    * Replaces all signing keys. The nodes keep signing with the old keys for the number of seconds in `after` (default:
    * 60). Tokens that were signed with the old keys stay valid.
    */
-  rotate({
-    after,
-    ...options
-  }: WriteOptions & { readonly after?: number | undefined } = {}): Promise<WriteResult> {
+  async rotate(given: WriteOptions & { readonly after?: number | undefined } = {}): Promise<WriteResult> {
+    const { after, ...options } = checkOptions(given);
     return this.#calls.write(
       { method: 'POST', target: `${ROUTE}/rotate`, body: { after } satisfies RotationBody },
       options,
@@ -107,9 +107,9 @@ export class ManagedIdentity {
    * Revokes a signing key, or every key if `id` is `all`. Tokens that were signed with a revoked key become invalid,
    * and the node that owned the key generates a new key.
    */
-  withdraw(id: string, options: WriteOptions = {}): Promise<WriteResult> {
+  async withdraw(id: string, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write(
-      { method: 'DELETE', target: `${ROUTE}/keys/${encodeURIComponent(id)}` },
+      { method: 'DELETE', target: `${ROUTE}/keys/${encodeURIComponent(check('the id', id, TEXT))}` },
       options,
     );
   }

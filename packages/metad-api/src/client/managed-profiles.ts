@@ -1,12 +1,13 @@
 import { isString } from './answer.ts';
-import { isList, isRecord, type JsonValue } from './documents.ts';
+import { checkOptions } from './checks.ts';
+import { isList, isRecord, type JsonInput } from './documents.ts';
 import type { ManageCalls, WriteResult } from './manage-call.ts';
 import {
   type BootFile,
-  encodeFiles,
   type HostBody,
   type HostPatch,
   ManagedFileOwners,
+  withEncodedFiles,
 } from './managed-hosts.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
 
@@ -28,7 +29,7 @@ export interface ProfileSettings {
   /** Needs the scope `admin`. */
   readonly cloudInit?: HostPatch['cloudInit'];
   /** Replaces `/profiles/NAME`. */
-  readonly data?: JsonValue | undefined;
+  readonly data?: JsonInput | undefined;
   /** Giving the profile to a host of another tenant warns. Empty for none. */
   readonly tenant?: string | undefined;
   /**
@@ -54,12 +55,10 @@ export class ManagedProfiles extends ManagedFileOwners<ManagedProfile, ProfileSe
   override async put(
     name: string,
     settings: ProfileSettings,
-    { onlyIf, ...options }: TreeWriteOptions = {},
+    given: TreeWriteOptions = {},
   ): Promise<WriteResult> {
-    const body: ProfileBody = {
-      ...settings,
-      cloudInit: settings.cloudInit && encodeFiles(settings.cloudInit),
-    };
+    const { onlyIf, ...options } = checkOptions(given);
+    const body: ProfileBody = withEncodedFiles(settings);
     return this.calls.write({ method: 'PUT', target: this.target(name), body, condition: onlyIf }, options);
   }
 }

@@ -1,3 +1,4 @@
+import { check, checkOptions, TEXT } from './checks.ts';
 import { type AccessRule, isList, isRecord, isRules, isTextOrNull } from './documents.ts';
 import { type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
@@ -89,7 +90,7 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
   /** Returns one page of the list, with a `cursor` for reading the next page. The cursor is null on the last page. */
   async page(options: Partial<Options> = {}): Promise<Page<Item>> {
     const { name, isItem, filtersOf } = this.collection;
-    const { pageSize: limit = MAX_PAGE_ITEMS, cursor, consistency } = options;
+    const { pageSize: limit = MAX_PAGE_ITEMS, cursor, consistency } = checkOptions(options);
     const target = targetOf('/v1', name, { ...filtersOf?.(options), limit, cursor, consistency });
     const { document, version } = await this.calls.read(target, options);
     if (document === null)
@@ -108,7 +109,7 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
    * iteration may or may not be included.
    */
   async *list(options: Partial<Options> = {}): AsyncGenerator<Item, void, undefined> {
-    let cursor: PageOptions['cursor'] = options.cursor;
+    let cursor: PageOptions['cursor'] = checkOptions(options).cursor;
     do {
       const page: Page<Item> = await this.page({ ...options, cursor });
       yield* page.items;
@@ -123,7 +124,8 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   Options
 > {
   /** Reads the record with this name. If the record does not exist, the result has `found: false`. */
-  async get(name: string, { consistency, ...options }: ManageReadOptions = {}): Promise<RecordState<Item>> {
+  async get(name: string, given: ManageReadOptions = {}): Promise<RecordState<Item>> {
+    const { consistency, ...options } = checkOptions(given);
     const { document, version } = await this.calls.read(this.target(name, { consistency }), options);
     if (document === null) return { found: false, version };
     const value = expectDocument(document, this.collection.isItem, `one of the ${this.collection.name}`);
@@ -131,11 +133,8 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   }
 
   /** Creates or replaces a record. */
-  async put(
-    name: string,
-    settings: Settings,
-    { onlyIf, ...options }: TreeWriteOptions = {},
-  ): Promise<WriteResult> {
+  async put(name: string, settings: Settings, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     return this.calls.write(
       { method: 'PUT', target: this.target(name), body: settings, condition: onlyIf },
       options,
@@ -143,13 +142,14 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   }
 
   /** Deletes a record. Succeeds even if the record does not exist. */
-  async delete(name: string, { onlyIf, ...options }: TreeWriteOptions = {}): Promise<WriteResult> {
+  async delete(name: string, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     return this.calls.write({ method: 'DELETE', target: this.target(name), condition: onlyIf }, options);
   }
 
   protected target(name: string, query: Query = {}, below = ''): string {
     const { name: collection, pathOf = segmentOf } = this.collection;
-    return targetOf(`/v1/${collection}`, `${pathOf(name)}/${below}`, query);
+    return targetOf(`/v1/${collection}`, `${pathOf(check('the name', name, TEXT))}/${below}`, query);
   }
 }
 
@@ -160,11 +160,8 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
    * for the network yet, the call creates them; pass `onlyIf: 'present'` to make it fail instead. Needs feature level
    * 7.
    */
-  async patch(
-    name: string,
-    changes: NetworkSettings,
-    { onlyIf, ...options }: TreeWriteOptions = {},
-  ): Promise<WriteResult> {
+  async patch(name: string, changes: NetworkSettings, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     const request = { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf } as const;
     try {
       return await this.calls.write(request, options);
@@ -179,7 +176,7 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
 
 /** Throws for a name that would lead to another route. */
 export function segmentOf(name: string): string {
-  if (name !== '' && !name.includes('/')) return name;
+  if (check('the name', name, TEXT) !== '' && !name.includes('/')) return name;
   throw new MetadError('invalid', `${JSON.stringify(name)} is not a valid name: it is empty or contains "/"`);
 }
 

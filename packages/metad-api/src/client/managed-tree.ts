@@ -1,12 +1,13 @@
 import { toBase64 } from '#platform';
-import type { MetadataState } from './answer.ts';
+import { isString, type MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
+import { check, checkOptions, FLAG, FUNCTION, OBJECT, TEXTS, VERSION } from './checks.ts';
 import {
   isHiddenPage,
   isLeafPage,
   isMatchPage,
   isNamePage,
-  type JsonValue,
+  type JsonInput,
   type LeafPage,
 } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
@@ -104,10 +105,8 @@ export class ManagedTree {
   }
 
   /** Reads a path and everything below it. */
-  async get(
-    path = '/',
-    { consistency, atVersion, ...options }: TreeReadOptions = {},
-  ): Promise<MetadataState> {
+  async get(path = '/', given: TreeReadOptions = {}): Promise<MetadataState> {
+    const { consistency, atVersion, ...options } = checkOptions(given, { atVersion: VERSION });
     const target = this.#target(path, { consistency, version: atVersion });
     return expectState(await this.#calls.read(target, { ...options, isPast: atVersion !== undefined }));
   }
@@ -121,8 +120,7 @@ export class ManagedTree {
     path = '/',
     options: Pick<WatchOptions, 'signal' | 'since' | 'spareAfterMs' | 'onFailure'> = {},
   ): AsyncGenerator<MetadataState, void, undefined> {
-    return this.#calls.watch(this.#prefix, path, {
-      ...options,
+    return this.#calls.watch(this.#prefix, path, options, {
       network: this.#network,
       waitSeconds: MAX_HOLD_SECONDS,
     });
@@ -137,7 +135,7 @@ export class ManagedTree {
     path = '/',
     options: LeavesOptions = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
-    yield* this.#leavesFrom(path, null, options);
+    yield* this.#leavesFrom(path, null, checkOptions(options, { includeHidden: FLAG }));
   }
 
   /**
@@ -145,10 +143,13 @@ export class ManagedTree {
    * read. To make a later write fail if the path has changed in the meantime, pass that version in the write's `onlyIf`
    * option.
    */
-  async firstLeaves(
-    path = '/',
-    { pageSize: limit = MAX_PAGE_LEAVES, consistency, includeHidden, ...options }: LeavesOptions = {},
-  ): Promise<FirstLeaves> {
+  async firstLeaves(path = '/', given: LeavesOptions = {}): Promise<FirstLeaves> {
+    const {
+      pageSize: limit = MAX_PAGE_LEAVES,
+      consistency,
+      includeHidden,
+      ...options
+    } = checkOptions(given, { includeHidden: FLAG });
     const query = { consistency, limit, hidden: includeHidden ? 'true' : undefined };
     const { document, version } = await this.#calls.read(this.#target(path, query), options);
     if (document === null) return { leaves: [], isComplete: true, version };
@@ -179,8 +180,9 @@ export class ManagedTree {
    */
   async *names(
     path = '/',
-    { prefix = '', ...options }: ManageReadOptions & { readonly prefix?: string } = {},
+    given: ManageReadOptions & { readonly prefix?: string } = {},
   ): AsyncGenerator<string, void, undefined> {
+    const { prefix = '', ...options } = checkOptions(given);
     let cursor: string | null = null;
     let last: string | undefined;
     do {
@@ -209,9 +211,10 @@ export class ManagedTree {
    */
   async *find(
     text: string,
-    { path = '/', onHidden, ...options }: FindOptions = {},
+    given: FindOptions = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
-    const matcher = new Matcher(text);
+    const { path = '/', onHidden, ...options } = checkOptions(given, { onHidden: FUNCTION });
+    const matcher = new Matcher(check('the text', text, ['a string', isString]));
     let cursor: string | null = null;
     // The node refuses an empty or a longer text. The client then searches the leaves itself.
     while (text !== '' && text.length <= MAX_SEARCH_CHARACTERS) {
@@ -242,7 +245,7 @@ export class ManagedTree {
     const values = new Map<string, string | null>();
     let cursor: string | null = null;
     do {
-      const document = await this.#readIfSupported('/v1/hidden', path, { cursor }, options);
+      const document = await this.#readIfSupported('/v1/hidden', path, { cursor }, checkOptions(options));
       if (document === null) return null;
       const page = expectDocument(document, isHiddenPage, 'a page of hidden values');
       for (const [found, value] of Object.entries(page.values)) values.set(found, value);
@@ -307,27 +310,22 @@ export class ManagedTree {
    * Merges the JSON document `value` into the content at a path. Existing values that the document does not mention are
    * kept.
    */
-  async merge(
-    path: string,
-    value: JsonValue,
-    { onlyIf, ...options }: TreeWriteOptions = {},
-  ): Promise<WriteResult> {
+  async merge(path: string, value: JsonInput, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     const target = this.#target(path);
     return this.#calls.write({ method: 'PUT', target, body: value, condition: onlyIf }, options);
   }
 
   /** Replaces everything at and below a path with the JSON document `value`. */
-  async replace(
-    path: string,
-    value: JsonValue,
-    { onlyIf, ...options }: TreeWriteOptions = {},
-  ): Promise<WriteResult> {
+  async replace(path: string, value: JsonInput, given: TreeWriteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
     const target = this.#target(path);
     return this.#calls.write({ method: 'POST', target, body: value, condition: onlyIf }, options);
   }
 
   /** Deletes everything at and below a path. Succeeds if there is nothing to delete. */
-  async delete(path: string, { onlyIf, subs, ...options }: TreeDeleteOptions = {}): Promise<WriteResult> {
+  async delete(path: string, given: TreeDeleteOptions = {}): Promise<WriteResult> {
+    const { onlyIf, subs, ...options } = checkOptions(given, { subs: TEXTS });
     const target = this.#target(path, { subs: subs && nameList(subs) });
     return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
@@ -341,12 +339,14 @@ export class ManagedTree {
    */
   async compareAndSet(
     path: string,
-    { expected, value }: { readonly expected: number | 'absent'; readonly value: JsonValue },
+    swap: { readonly expected: number | 'absent'; readonly value: JsonInput },
     options: WriteOptions = {},
   ): Promise<SwapResult> {
+    const { expected, value } = check('the second argument', swap, OBJECT);
+    if (expected !== 'absent') check('expected', expected, VERSION);
     const onlyIf = expected === 'absent' ? expected : { version: expected };
     try {
-      const { version } = await this.replace(path, value, { ...options, onlyIf });
+      const { version } = await this.replace(path, value, { ...checkWriteOptions(options), onlyIf });
       return { swapped: true, version };
     } catch (error) {
       const isDefinitelyNotSwapped =

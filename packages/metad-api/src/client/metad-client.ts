@@ -1,7 +1,8 @@
 import { classifyState, type MetadataState } from './answer.ts';
 import { type CallOptions, call } from './call.ts';
-import { type Claim, claimQuery } from './claim.ts';
-import { Connection, type ConnectionOptions } from './connection.ts';
+import { check, checkOptions, FLAG, SCALAR, VERSION } from './checks.ts';
+import { CLAIM, type Claim, claimQuery } from './claim.ts';
+import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connection.ts';
 import { targetOf } from './exchange.ts';
 import { type IdentityToken, type IdentityTokenOptions, IdentityTokens } from './identity-tokens.ts';
 import { Session } from './session.ts';
@@ -48,8 +49,9 @@ export class MetadClient {
   readonly #attemptTimeoutMs: number;
   readonly #tokens: IdentityTokens;
 
-  /** Throws a TypeError when an endpoint is not a URL. */
-  constructor(options: MetadClientOptions) {
+  /** Throws a TypeError when an endpoint is not a URL, and a `MetadError` when another option is invalid. */
+  constructor(given: MetadClientOptions) {
+    const options = checkOptions(given, { ...CONNECTION_RULES, sessionTokens: FLAG });
     this.#connection = new Connection(options, options.sessionTokens ? new Session() : null);
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.#attemptTimeoutMs = options.attemptTimeoutMs ?? DEFAULT_ATTEMPT_TIMEOUT_MS;
@@ -70,7 +72,12 @@ export class MetadClient {
    * is missing.
    */
   async get(path: string, options: ReadOptions = {}): Promise<MetadataState> {
-    const { consistency, minVersion: asked = 0, claim, signal } = options;
+    const {
+      consistency,
+      minVersion: asked = 0,
+      claim,
+      signal,
+    } = checkOptions(options, { minVersion: VERSION, claim: CLAIM });
     const target = targetOf('', path, { consistency, ...(claim && claimQuery(claim)) });
     const minVersion = Math.max(this.version, asked);
     const state = await call(this.#connection, {
@@ -90,15 +97,15 @@ export class MetadClient {
   }
 
   /** Reads `/self`, the metadata mapped to this client's address, or a path below it. */
-  self(path = '/', options: ReadOptions = {}): Promise<MetadataState> {
-    return this.get(`/self/${path}`, options);
+  async self(path = '/', options: ReadOptions = {}): Promise<MetadataState> {
+    return this.get(`/self/${check('the path', path, SCALAR)}`, options);
   }
 
   /**
    * Yields the current content of a path, and then the new content whenever it changes, until you exit the loop. You
    * can also watch `/self`.
    *
-   * - The watch survives failures of nodes. It throws only for a final refusal: `invalid` or `forbidden`.
+   * - The watch survives failures of nodes. It throws only for an error that no retry can fix: `invalid` or `forbidden`.
    * - It never yields the same state twice in a row, and never an older one. The exception is a cluster that was
    *   bootstrapped again: the watch then yields the new cluster's state with its lower version.
    * - If states change faster than the loop takes them, it skips some, but never the last one.
@@ -109,7 +116,7 @@ export class MetadClient {
     path: string,
     options: WatchOptions & ClaimOptions = {},
   ): AsyncGenerator<MetadataState, void, undefined> {
-    return watch(this.#connection, path, { attemptTimeoutMs: this.#attemptTimeoutMs, ...options });
+    return watch(this.#connection, path, options, { attemptTimeoutMs: this.#attemptTimeoutMs });
   }
 
   /**
@@ -118,7 +125,8 @@ export class MetadClient {
    * half of its lifetime. If no node can sign a new token, the cached token is returned until it expires. On failure,
    * rejects with a `MetadError` of the kind `forbidden`, `invalid` or `unavailable`.
    */
-  identityToken(audience: string, options: IdentityTokenOptions = {}): Promise<IdentityToken> {
+  async identityToken(audience: string, given: IdentityTokenOptions = {}): Promise<IdentityToken> {
+    const options = checkOptions(given);
     return this.#tokens.get(audience, { ...options, timeoutMs: options.timeoutMs ?? this.#timeoutMs });
   }
 

@@ -17,6 +17,7 @@ export class NodeRing {
 
   /** Throws a TypeError when the list is empty, or an endpoint is not an http or https URL. */
   constructor(endpoints: readonly string[], startAt: 'random' | 'first') {
+    if (!Array.isArray(endpoints)) throw new TypeError('endpoints: expected an array of URLs');
     if (endpoints.length === 0)
       throw new TypeError('endpoints: the list is empty; specify at least one node');
     this.#nodes = endpoints.map((endpoint) => ({
@@ -106,13 +107,16 @@ export function pauseAfterMs(failures: number, nodes: number, { firstMs, maxMs }
   return longestMs * (0.5 + Math.random() / 2);
 }
 
+/** A timer with a longer delay would fire immediately. */
+export const MAX_TIMER_MS = 2 ** 31 - 1;
+
 /** Waits for this time. Rejects with the signal's reason as soon as one of the signals is aborted. */
 export function pause(ms: number, signals: Signals): Promise<void> {
   const aborted = signals.find((signal) => signal.aborted);
   if (aborted !== undefined) return Promise.reject(aborted.reason);
   const ended = new AbortController();
   return new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(resolve, ms);
+    const timer = setTimeout(resolve, Math.min(ms, MAX_TIMER_MS));
     for (const signal of signals) {
       const abort = (): void => {
         clearTimeout(timer);

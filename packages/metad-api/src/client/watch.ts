@@ -12,11 +12,12 @@ import {
   versionOf,
 } from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
-import { type Claim, claimedVersion, claimQuery } from './claim.ts';
+import { AMOUNT, check, FUNCTION, VERSION } from './checks.ts';
+import { CLAIM, type Claim, claimedVersion, claimQuery } from './claim.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
-import { pause } from './node-ring.ts';
+import { pause, type RingNode } from './node-ring.ts';
 import { type Copy, changedPaths, classifyPatched, type Patched } from './patches.ts';
 import { Spare, type SpareVerdict } from './spare.ts';
 
@@ -78,6 +79,15 @@ const DEFAULT_SPARE_AFTER_MS = 700;
 /** A node that responds sooner than this without a change does not hold requests. The watch then pauses between requests. */
 const SHORT_HOLD_MS = 500;
 
+const RULES = {
+  since: VERSION,
+  waitSeconds: AMOUNT,
+  jitterSeconds: AMOUNT,
+  spareAfterMs: AMOUNT,
+  onFailure: FUNCTION,
+  claim: FUNCTION,
+};
+
 export interface WatchSettings extends WatchOptions, ClaimOptions {
   readonly attemptTimeoutMs: number;
   /** The path of a tree on the manage port. Absent: the metadata port. */
@@ -89,8 +99,10 @@ export interface WatchSettings extends WatchOptions, ClaimOptions {
 export async function* watch(
   connection: Connection,
   path: string,
-  options: WatchSettings,
+  given: WatchOptions & ClaimOptions,
+  fixed: WatchSettings,
 ): AsyncGenerator<MetadataState, void, undefined> {
+  const options = { ...checkOptions(given, RULES), ...fixed };
   const watcher = new Watcher(connection, path, options);
   try {
     for (;;) yield await watcher.next();
@@ -126,6 +138,7 @@ class Watcher {
   readonly #path: string;
   readonly #options: WatchSettings;
   readonly #spare: Spare;
+  readonly #hopeless = new Set<RingNode>();
   /** The client knows the state up to this version. Null before the first response. */
   #version: number | null;
   /** The last content, to compare with the next one. Null: no content. Undefined: unknown. */
@@ -165,6 +178,7 @@ class Watcher {
       if (wasHeld) this.#quickAnswers = 0;
       if (outcome.type === 'refused') throw outcome.error;
       if (outcome.type === 'failed') {
+        if (outcome.isPermanent) this.#connection.giveUp(attempt.node, outcome.reason, this.#hopeless);
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
         // The node may have failed because its data were damaged, so the next request fetches the whole content.
         this.#copy = null;
@@ -173,6 +187,7 @@ class Watcher {
         continue;
       }
       this.#failures = 0;
+      this.#hopeless.clear();
       this.#doubt = null;
       const seen = outcome.value;
       if (seen.state.version < minVersion) this.#beginAnew(newest, seen.state.version);
@@ -302,8 +317,8 @@ class Watcher {
    * `#version`, so the claim specifies this newer version.
    */
   #claim(): Claim | null {
-    const claim = this.#options.claim?.();
-    if (claim === undefined || claimedVersion(claim) !== this.#yieldedVersion) return null;
+    const claim = check('the result of claim', this.#options.claim?.(), CLAIM);
+    if (!claim || claimedVersion(claim) !== this.#yieldedVersion) return null;
     return claimQuery(claim, this.#version ?? undefined);
   }
 
