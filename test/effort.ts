@@ -37,9 +37,10 @@ export const SHORT_PASS = {
     'test/faults/lagging-learner.test.ts',
     'test/faults/narrow-links.test.ts',
   ],
-  /** Not run, because `read-flood` or `earlier-releases` is of the same kind. */
+  /** Not run, because `read-flood`, `earlier-releases` or `connection.names` is of the same kind. */
   represented: [
     'test/e2e/failures/write-flood.test.ts',
+    'test/e2e/learners/one-name.test.ts',
     'test/e2e/upgrades/earlier-history.test.ts',
     'test/e2e/upgrades/earlier-hosts.test.ts',
     'test/e2e/upgrades/table-layout.test.ts',

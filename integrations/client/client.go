@@ -28,7 +28,7 @@ const (
 
 // Options configures a Client. Only Nodes is required.
 type Options struct {
-	// Nodes are http or https URLs. A path in a URL prefixes every request.
+	// Nodes are http or https URLs. A path in a URL prefixes every request. A DNS name stands for all its addresses.
 	Nodes []string
 	TLS   *tls.Config
 	// Log gets the failures that the client recovers from.
@@ -44,8 +44,7 @@ type Options struct {
 // Client reads from the metadata ports of one cluster. It is safe for concurrent use.
 type Client struct {
 	options   Options
-	nodes     []*url.URL
-	firstNode int
+	nodes     *nodeList
 	transport *http.Transport
 	session   atomic.Pointer[session]
 	// If true, any request may open the connection that the next token is sent on.
@@ -57,27 +56,26 @@ func New(options Options) (*Client, error) {
 	if len(options.Nodes) == 0 {
 		return nil, errors.New("at least one node URL is required")
 	}
-	nodes := make([]*url.URL, len(options.Nodes))
-	for i, text := range options.Nodes {
-		node, err := url.Parse(text)
-		if err != nil || node.Hostname() == "" || node.User != nil || node.RawQuery != "" ||
-			(node.Scheme != "http" && node.Scheme != "https") {
-			return nil, fmt.Errorf("node %q is not valid; pass a URL like http://10.0.0.1:80", text)
-		}
-		nodes[i] = node
-	}
-	names := new(lookup.Names)
+	nodes := &nodeList{expanded: map[*node][]*node{}}
 	// A bare transport follows no redirect, and takes no proxy from the environment.
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return names.Dial(ctx, &net.Dialer{Timeout: connectTimeout}, address)
+			return nodes.names.Dial(ctx, &net.Dialer{Timeout: connectTimeout}, address)
 		},
 		TLSClientConfig:        options.TLS,
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 		IdleConnTimeout:        time.Minute,
 	}
-	return &Client{options: withDefaults(options), nodes: nodes, firstNode: rand.IntN(len(nodes)), transport: transport}, nil
+	for _, text := range options.Nodes {
+		parsed, err := url.Parse(text)
+		if err != nil || parsed.Hostname() == "" || parsed.User != nil || parsed.RawQuery != "" ||
+			(parsed.Scheme != "http" && parsed.Scheme != "https") {
+			return nil, fmt.Errorf("node %q is not valid; pass a URL like http://10.0.0.1:80", text)
+		}
+		nodes.endpoints = append(nodes.endpoints, &node{URL: parsed, transport: transport, rank: rand.Float64()})
+	}
+	return &Client{options: withDefaults(options), nodes: nodes, transport: transport}, nil
 }
 
 func withDefaults(options Options) Options {
@@ -99,6 +97,9 @@ func withDefaults(options Options) Options {
 // Close closes the idle connections.
 func (c *Client) Close() {
 	c.transport.CloseIdleConnections()
+	for _, node := range c.nodes.known() {
+		node.transport.CloseIdleConnections()
+	}
 }
 
 type request struct {
@@ -121,7 +122,7 @@ type response struct {
 	body   []byte
 }
 
-func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (response, error) {
+func (c *Client) exchange(ctx context.Context, node *node, r request) (response, error) {
 	limit := r.hold + c.options.AttemptTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %s", limit))
 	defer cancel()
@@ -133,6 +134,9 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	if node.Scheme == "http" && c.hasSentToken.Load() {
 		ctx = lookup.NeedFreshAddress(ctx)
 	}
+	if node.address.IsValid() {
+		ctx = lookup.WithAddress(ctx, node.address)
+	}
 	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())
 	target.RawQuery = r.query.Encode()
 	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), bytes.NewReader(r.body))
@@ -140,7 +144,7 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 		return response{}, err
 	}
 	outgoing.Header = r.header
-	incoming, err := c.transport.RoundTrip(outgoing)
+	incoming, err := node.transport.RoundTrip(outgoing)
 	if err != nil {
 		return response{}, ExplainExpiry(err)
 	}

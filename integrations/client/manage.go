@@ -11,8 +11,8 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -57,10 +57,8 @@ type Manage struct {
 	client  *Client
 	header  http.Header
 	timeout time.Duration
-	current atomic.Int64
-	// The nodes that `admit` has accepted.
-	admitted sync.Map
-	cluster  atomic.Pointer[string]
+	current atomic.Pointer[node]
+	cluster atomic.Pointer[string]
 	// Whether `expectOneCluster` has passed.
 	isOneCluster atomic.Bool
 }
@@ -159,8 +157,9 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
-	nodes := m.client.nodes
-	failures := make([]error, len(nodes))
+	lastFailure := map[*node]error{}
+	// The last failure of each node, or nil.
+	var failures []error
 	mayBeApplied := false
 	fail := func(err error) (Answer, error) {
 		// A node checks the idempotency key before the conditions, so a 412 means that no earlier attempt has been applied
@@ -171,22 +170,31 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 		}
 		return Answer{}, err
 	}
-	index, replacement := int(m.current.Load()), -1
+	var replacement *node
+	node := m.current.Load()
 	for tried := 1; ctx.Err() == nil; tried++ {
-		answer, isInDoubt, err := m.try(ctx, index, index == replacement, r)
+		nodes := m.client.nodes.resolve(ctx)
+		if !slices.Contains(nodes, node) {
+			node = nodes[0]
+		}
+		answer, isInDoubt, err := m.try(ctx, node, node == replacement, r)
 		mayBeApplied = mayBeApplied || isInDoubt
-		if m.isUninformedDenial(ctx, index, err) {
+		if m.isUninformedDenial(ctx, node, err) {
 			err = uninformedDenial{err}
 		}
 		if err == nil || !isTransient(err) {
-			m.current.Store(int64(index))
+			m.current.Store(node)
 			if err != nil {
 				return fail(err)
 			}
 			return answer, nil
 		}
-		if ctx.Err() == nil || failures[index] == nil {
-			failures[index] = fmt.Errorf("%s: %w", nodes[index].Host, err)
+		if ctx.Err() == nil || lastFailure[node] == nil {
+			lastFailure[node] = fmt.Errorf("%s: %w", node.labelled(node.Host), err)
+		}
+		failures = nil
+		for _, one := range nodes {
+			failures = append(failures, lastFailure[one])
 		}
 		if areAllUntrusted(failures) {
 			return fail(errors.Join(failures...))
@@ -194,9 +202,9 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 		if denial := commonDenial(failures); denial != nil {
 			return fail(denial)
 		}
-		index = (index + 1) % len(nodes)
+		node = nodes[(slices.Index(nodes, node)+1)%len(nodes)]
 		if left, ok := errors.AsType[replacedNode](err); ok {
-			index, replacement = left.replacement, left.replacement
+			node, replacement = left.replacement, left.replacement
 		} else if tried%len(nodes) == 0 {
 			Sleep(ctx, max(m.client.options.Backoff.After(tried/len(nodes)), shortestRetryAfter(failures)))
 		}
@@ -208,16 +216,15 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 }
 
 // try sends the request to one node. It also tells whether a failed write may have been applied.
-func (m *Manage) try(ctx context.Context, index int, isReplacement bool, r request) (answer Answer, isInDoubt bool, err error) {
+func (m *Manage) try(ctx context.Context, node *node, isReplacement bool, r request) (answer Answer, isInDoubt bool, err error) {
 	ctx, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
-	node := m.client.nodes[index]
-	if len(m.client.nodes) > 1 {
+	if len(m.client.nodes.known()) > 1 {
 		r.maxPause = m.patience()
 		if isReplacement {
 			r.maxPause *= replacementFactor
 		}
-		go m.watchNode(ctx, index, r.maxPause, leave)
+		go m.watchNode(ctx, node, r.maxPause, leave)
 	}
 	if err = m.admit(ctx, node, r.maxPause); err == nil {
 		var connections atomic.Int32
@@ -231,7 +238,7 @@ func (m *Manage) try(ctx context.Context, index int, isReplacement bool, r reque
 	return answer, isInDoubt, err
 }
 
-func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer, error) {
+func (m *Manage) attempt(ctx context.Context, node *node, r request) (Answer, error) {
 	reply, err := m.client.exchange(ctx, node, r)
 	if err != nil {
 		return Answer{}, err
@@ -256,8 +263,8 @@ func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer,
 // admit checks, before a node's first request, that it is a manage port of the right cluster. At a metadata port everything
 // would look deleted, and a node of another cluster would apply a repeated write again. A credential without the scope
 // `metrics` can't see the cluster's id, so a 403 passes.
-func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duration) error {
-	if _, isKnown := m.admitted.Load(node); isKnown {
+func (m *Manage) admit(ctx context.Context, node *node, maxPause time.Duration) error {
+	if node.isAdmitted.Load() {
 		return nil
 	}
 	reply, err := m.client.exchange(ctx, node, request{method: http.MethodGet, path: "/v1/cluster/status", header: m.header, maxPause: maxPause})
@@ -277,25 +284,26 @@ func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duratio
 		m.cluster.CompareAndSwap(nil, &status.Ok.Cluster)
 		if known := *m.cluster.Load(); known != status.Ok.Cluster {
 			return otherCluster{wrongNode(fmt.Sprintf("%s is in the cluster %q, but another endpoint is in %q; list the nodes of one cluster",
-				node.Host, status.Ok.Cluster, known))}
+				node.labelled(node.Host), status.Ok.Cluster, known))}
 		}
 	}
-	m.admitted.Store(node, true)
+	node.isAdmitted.Store(true)
 	return nil
 }
 
 // expectOneCluster fails if the nodes that respond quickly belong to different clusters. A write would reach only one of those.
 func (m *Manage) expectOneCluster(ctx context.Context) error {
-	if len(m.client.nodes) == 1 || m.isOneCluster.Load() {
+	nodes := m.client.nodes.resolve(ctx)
+	if len(nodes) == 1 || m.isOneCluster.Load() {
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, min(compareTimeout, m.patience()))
 	defer cancel()
-	results := make(chan error, len(m.client.nodes))
-	for _, node := range m.client.nodes {
+	results := make(chan error, len(nodes))
+	for _, node := range nodes {
 		go func() { results <- m.admit(limited, node, 0) }()
 	}
-	for range m.client.nodes {
+	for range nodes {
 		if other, ok := errors.AsType[otherCluster](<-results); ok {
 			return other
 		}

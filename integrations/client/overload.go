@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 	"time"
 )
@@ -28,10 +27,10 @@ func isOverload(err error) bool {
 }
 
 // overloads holds each node's last refusal of one watch. Other watches are not affected, because their reads may be small.
-type overloads map[*url.URL]overload
+type overloads map[*node]overload
 
 // send sends the request, unless the node's last Retry-After still applies. In that case it repeats the node's refusal.
-func (o overloads) send(ctx context.Context, c *Client, node *url.URL, r request) (response, error) {
+func (o overloads) send(ctx context.Context, c *Client, node *node, r request) (response, error) {
 	if last := o[node]; time.Now().Before(last.retryAt) {
 		return response{}, last
 	}
@@ -44,7 +43,7 @@ func (o overloads) send(ctx context.Context, c *Client, node *url.URL, r request
 }
 
 // awaitAny returns when at least one of the nodes may get a request, or when the context ends.
-func (o overloads) awaitAny(ctx context.Context, nodes []*url.URL) {
+func (o overloads) awaitAny(ctx context.Context, nodes []*node) {
 	pause := maxRetryAfter
 	for _, node := range nodes {
 		pause = min(pause, time.Until(o[node].retryAt))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -29,20 +30,20 @@ const (
 	current
 )
 
-// replacedNode is the error of an attempt that was cancelled in favour of a healthier node, whose index is `replacement`.
+// replacedNode is the error of an attempt that was cancelled in favour of a healthier node, the `replacement`.
 type replacedNode struct {
 	error
-	replacement int
+	replacement *node
 }
 
 func (m *Manage) patience() time.Duration {
 	return min(maxPatience, m.timeout/4)
 }
 
-func (m *Manage) probe(ctx context.Context, index int, limit time.Duration) health {
+func (m *Manage) probe(ctx context.Context, node *node, limit time.Duration) health {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	reply, err := m.client.exchange(ctx, m.client.nodes[index], request{method: http.MethodGet, path: "/current", header: m.header})
+	reply, err := m.client.exchange(ctx, node, request{method: http.MethodGet, path: "/current", header: m.header})
 	switch {
 	// A proxy returns 502 or 504 if its node does not respond.
 	case err != nil || reply.status == http.StatusBadGateway || reply.status == http.StatusGatewayTimeout:
@@ -54,42 +55,41 @@ func (m *Manage) probe(ctx context.Context, index int, limit time.Duration) heal
 }
 
 // findBest probes all other nodes at once. It returns the first that proves current, or else the first that responds.
-func (m *Manage) findBest(ctx context.Context, except int) (int, health) {
+func (m *Manage) findBest(ctx context.Context, except *node) (*node, health) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
-		index  int
+		node   *node
 		health health
 	}
-	results := make(chan result, len(m.client.nodes))
-	for index := range m.client.nodes {
-		if index != except {
-			go func() { results <- result{index, m.probe(ctx, index, m.patience())} }()
-		}
+	others := slices.DeleteFunc(m.client.nodes.known(), func(n *node) bool { return n == except })
+	results := make(chan result, len(others))
+	for _, node := range others {
+		go func() { results <- result{node, m.probe(ctx, node, m.patience())} }()
 	}
 	best := result{except, unresponsive}
-	for left := len(m.client.nodes) - 1; left > 0 && best.health < current; left-- {
+	for left := len(others); left > 0 && best.health < current; left-- {
 		if next := <-results; next.health > best.health {
 			best = next
 		}
 	}
-	return best.index, best.health
+	return best.node, best.health
 }
 
 // watchNode probes a node until the context ends. It calls `leave` when the node has not been current for `patience`, and
 // another node is healthier.
-func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duration, leave context.CancelCauseFunc) {
+func (m *Manage) watchNode(ctx context.Context, node *node, patience time.Duration, leave context.CancelCauseFunc) {
 	step := patience / 4
 	end := time.Now().Add(patience)
 	for Sleep(ctx, step); ctx.Err() == nil; Sleep(ctx, step) {
-		own := m.probe(ctx, index, max(time.Until(end), step))
+		own := m.probe(ctx, node, max(time.Until(end), step))
 		if own == current {
 			end = time.Now().Add(patience)
 		}
 		if time.Now().Before(end) {
 			continue
 		}
-		if replacement, found := m.findBest(ctx, index); found > own {
+		if replacement, found := m.findBest(ctx, node); found > own {
 			reason := "does not respond"
 			if own == notCurrent {
 				reason = "the node is not up to date with the cluster, and did not respond to the request in time"
@@ -111,8 +111,8 @@ func (d uninformedDenial) Error() string {
 }
 
 // isUninformedDenial tells whether a node has refused the sender, but may not know the cluster's credentials.
-func (m *Manage) isUninformedDenial(ctx context.Context, index int, err error) bool {
-	return len(m.client.nodes) > 1 && isDenial(err) && m.probe(ctx, index, m.patience()) != current
+func (m *Manage) isUninformedDenial(ctx context.Context, node *node, err error) bool {
+	return isDenial(err) && len(m.client.nodes.known()) > 1 && m.probe(ctx, node, m.patience()) != current
 }
 
 func isDenial(err error) bool {

@@ -40,7 +40,7 @@ func TestADenialIsFinalOnlyIfNoNodeKnowsBetter(t *testing.T) {
 func TestTheDenialOfAWipedNodeDoesNotHideThatTheOthersAreDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, err := manageOfTimed(t, time.Minute, &timedNode{isWiped: true}, &timedNode{otherTime: time.Hour}).Read(t.Context(), "/v1/data")
-		if err == nil || isDenial(err) || !strings.Contains(err.Error(), "may not know the credential") || !strings.Contains(err.Error(), "node-1") {
+		if err == nil || isDenial(err) || !strings.Contains(err.Error(), "may not know the credential") || !strings.Contains(err.Error(), "127.0.1.1") {
 			t.Error(err)
 		}
 	})
@@ -90,7 +90,7 @@ func manageOfTimed(t *testing.T, timeout time.Duration, nodes ...*timedNode) *Ma
 	options := ManageOptions{Timeout: timeout}
 	listeners := map[string]pipes{}
 	for i, node := range nodes {
-		host, listener := fmt.Sprintf("node-%d:80", i), make(pipes)
+		host, listener := fmt.Sprintf("127.0.1.%d:80", i), make(pipes)
 		listeners[host] = listener
 		options.Nodes = append(options.Nodes, "http://"+host)
 		server := &http.Server{Handler: node}

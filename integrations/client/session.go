@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"regexp"
 	"strconv"
 	"time"
@@ -41,7 +40,7 @@ func (s *session) isDueFor(r request) bool {
 
 // send sends the request with a session token. It gets a token even while the nodes don't require one, because operators wait
 // until all clients send tokens before they require them.
-func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, error) {
+func (c *Client) send(ctx context.Context, node *node, r request) (response, error) {
 	if last := c.session.Load(); last == nil || last.isDueFor(r) {
 		if _, err := c.renew(ctx, node); err != nil {
 			return response{}, err
@@ -64,7 +63,7 @@ func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, 
 
 // renew requests a new session token. It fails only if the node does not respond. A refusal is normal if sessions are off, and
 // behind OpenStack's metadata proxy.
-func (c *Client) renew(ctx context.Context, node *url.URL) (response, error) {
+func (c *Client) renew(ctx context.Context, node *node) (response, error) {
 	header := http.Header{"X-Metad-Token-Ttl-Seconds": {strconv.Itoa(int(tokenLifetime.Seconds()))}}
 	answer, err := c.exchange(ctx, node, request{method: http.MethodPut, path: "/latest/api/token", header: header})
 	if err != nil {

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
-	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -21,8 +22,10 @@ const renewHeader = "X-Metad-Renew"
 type Watch struct {
 	client *Client
 	path   string
-	node   int
-	last   snapshot
+	// The nodes at the last call, and the index of the one in use.
+	nodes []*node
+	node  int
+	last  snapshot
 	// Whether a linearizable read has succeeded. Until then, a state may be older than one that an earlier process has seen.
 	isProven bool
 	// Whether the last linearizable read was refused because of an overload.
@@ -40,7 +43,23 @@ type Watch struct {
 
 // Watch returns a watch for the path. It sends no request yet.
 func (c *Client) Watch(path string) *Watch {
-	return &Watch{client: c, path: path, node: c.firstNode, overloads: overloads{}}
+	return &Watch{client: c, path: path, overloads: overloads{}}
+}
+
+// updateNodes moves the watch to a new node if that has the lowest rank. Of all clients, each new node therefore gets an equal
+// share, and no other client moves (rendezvous hashing).
+func (w *Watch) updateNodes(ctx context.Context) {
+	old := w.nodes
+	w.nodes = w.client.nodes.resolve(ctx)
+	next := slices.MinFunc(w.nodes, byRank)
+	if old == nil || !slices.Contains(w.nodes, old[w.node]) {
+		// The name may now lead to another cluster.
+		w.canWait = false
+	} else if slices.Contains(old, next) {
+		next = old[w.node]
+	}
+	w.node = slices.Index(w.nodes, next)
+	maps.DeleteFunc(w.overloads, func(n *node, _ overload) bool { return !slices.Contains(w.nodes, n) })
 }
 
 // Doubt tells the watch that another process may have seen a newer version. Its states are stale until a linearizable read succeeds.
@@ -53,7 +72,8 @@ func (w *Watch) Doubt() {
 func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 	var best *snapshot
 	var problems []error
-	first, nodes := w.node, w.client.nodes
+	w.updateNodes(ctx)
+	first, nodes := w.node, w.nodes
 	w.overloads.awaitAny(ctx, nodes)
 	for i := range nodes {
 		node := (first + i) % len(nodes)
@@ -85,7 +105,7 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 	return best.export(), nil
 }
 
-func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (snapshot, error) {
+func (w *Watch) readFrom(ctx context.Context, node *node, claim Claim) (snapshot, error) {
 	// Repeat only the refused read. An overloaded node rarely admits two reads in a row.
 	if w.wasProofShed {
 		if proven, err := w.prove(ctx, node); err == nil || w.wasProofShed {
@@ -110,7 +130,7 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (snaps
 
 // prove sends a linearizable read, which returns at least every version that this cluster has ever shown. If the result is still
 // older than the watch's version, the cluster is a new one.
-func (w *Watch) prove(ctx context.Context, node *url.URL) (snapshot, error) {
+func (w *Watch) prove(ctx context.Context, node *node) (snapshot, error) {
 	r := w.request(Claim{})
 	r.query.Set("consistency", "linearizable")
 	proven, err := w.ask(ctx, node, r)
@@ -137,7 +157,7 @@ func (w *Watch) NextIdle(ctx context.Context, claim Claim, atMost time.Duration)
 }
 
 func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, renews bool) (State, error) {
-	if w.canWait {
+	if w.updateNodes(ctx); w.canWait {
 		state, err := w.wait(ctx, claim, atMost, renews)
 		if ctx.Err() != nil {
 			return State{}, ctx.Err()
@@ -145,8 +165,8 @@ func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, ren
 		if errors.Is(err, errHandover) {
 			w.failures++
 		} else if err != nil {
-			w.client.options.Log.Warn("the long poll failed", "path", w.path, "node", w.client.nodes[w.node], "error", err)
-			w.node = (w.node + 1) % len(w.client.nodes)
+			w.client.options.Log.Warn("the long poll failed", "path", w.path, "node", w.nodes[w.node], "error", err)
+			w.node = (w.node + 1) % len(w.nodes)
 			w.failures++
 		} else if !state.Stale && w.isProven {
 			w.last = state
@@ -184,7 +204,7 @@ func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, ren
 	r.query.Set("prev_version", strconv.FormatUint(w.last.Version, 10))
 	r.query.Set("timeout", strconv.FormatFloat(r.hold.Seconds(), 'f', 3, 64))
 	asked := time.Now()
-	state, err := w.ask(ctx, w.client.nodes[w.node], r)
+	state, err := w.ask(ctx, w.nodes[w.node], r)
 	if err != nil {
 		return snapshot{}, err
 	}
@@ -206,7 +226,7 @@ func (w *Watch) request(claim Claim) request {
 	return request{method: http.MethodGet, path: w.path, query: query, header: http.Header{"Accept": {"application/json"}}}
 }
 
-func (w *Watch) ask(ctx context.Context, node *url.URL, r request) (snapshot, error) {
+func (w *Watch) ask(ctx context.Context, node *node, r request) (snapshot, error) {
 	answer, err := w.overloads.send(ctx, w.client, node, r)
 	if err != nil {
 		return snapshot{}, err

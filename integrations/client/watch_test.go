@@ -43,7 +43,7 @@ func watchOf(t *testing.T, nodes ...*fakenode.Node) *Watch {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	c.firstNode = 0
+	c.nodes.endpoints[0].rank = -1
 	return c.Watch("/self")
 }
 

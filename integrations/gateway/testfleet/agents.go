@@ -45,7 +45,7 @@ func collectInBackground() {
 
 // newWatch returns the call with which an idle metad-agent of the same release waits, with its default options.
 func (g *guest) newWatch(log *slog.Logger) nextFunc {
-	c, err := client.New(client.Options{Nodes: []string{"http://gateway.invalid"}, Log: log})
+	c, err := client.New(client.Options{Nodes: []string{"http://127.0.0.1"}, Log: log})
 	check(err)
 	privateField[http.Transport](c, "transport").RegisterProtocol("http", directCall{privateField[http.Server](g.port, "server").Handler})
 	watch := c.Watch("/self")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -22,6 +23,8 @@ const (
 	freshAge = 10 * time.Second
 	// Each address but the last gets this much time to connect.
 	attemptTimeout = 500 * time.Millisecond
+	// A client may probe all of its nodes at once.
+	maxNodesPerName = 256
 )
 
 // Names remembers the addresses of the configured nodes. The zero value is ready for use, also by several goroutines.
@@ -29,7 +32,7 @@ type Names struct {
 	mutex sync.Mutex
 	names map[string]*name
 	// Tests replace the system's resolver.
-	resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	Resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
 type name struct {
@@ -53,6 +56,42 @@ func NeedFreshAddress(ctx context.Context) context.Context {
 	return context.WithValue(ctx, freshKey{}, true)
 }
 
+type addressKey struct{}
+
+// WithAddress makes Dial use one of the results of NodeAddresses. While the name has this address, the others of its family
+// are not tried. The other family remains as a fallback, because this machine may have no route for the chosen one.
+func WithAddress(ctx context.Context, address netip.Addr) context.Context {
+	return context.WithValue(ctx, addressKey{}, address)
+}
+
+// NodeAddresses returns one address for each node behind a name. A node often has both an IPv4 and an IPv6 address, so the
+// result has only the family with more addresses, or else the one that the system prefers.
+func (n *Names) NodeAddresses(ctx context.Context, host string) ([]netip.Addr, error) {
+	addresses, err := n.resolve(ctx, host)
+	if err != nil || len(addresses) == 0 {
+		return nil, err
+	}
+	largest, other := byFamily(addresses, addresses[0])
+	if len(other) > len(largest) {
+		largest = other
+	}
+	return largest[:min(len(largest), maxNodesPerName)], nil
+}
+
+// byFamily separates the addresses that have the family of `like` from the others, and drops duplicates.
+func byFamily(addresses []netip.Addr, like netip.Addr) (same, other []netip.Addr) {
+	for _, address := range addresses {
+		family := &other
+		if address = address.Unmap(); address.Is4() == like.Unmap().Is4() {
+			family = &same
+		}
+		if !slices.Contains(*family, address) {
+			*family = append(*family, address)
+		}
+	}
+	return same, other
+}
+
 // Dial opens a TCP connection to the first address of HOST:PORT that accepts it. The dialer's timeout excludes the lookup.
 func (n *Names) Dial(ctx context.Context, dialer *net.Dialer, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
@@ -62,6 +101,11 @@ func (n *Names) Dial(ctx context.Context, dialer *net.Dialer, address string) (n
 	addresses, err := n.resolve(ctx, host)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	if chosen, ok := ctx.Value(addressKey{}).(netip.Addr); ok {
+		if same, other := byFamily(addresses, chosen); slices.Contains(same, chosen) {
+			addresses = append([]netip.Addr{chosen}, other...)
+		}
 	}
 	return dialAny(ctx, dialer, addresses, port)
 }
@@ -116,7 +160,7 @@ func (n *Names) join(host string, needsFresh bool) (q *query, fallback []netip.A
 func (n *Names) run(entry *name, q *query, host string) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	resolver := n.resolver
+	resolver := n.Resolver
 	if resolver == nil {
 		resolver = net.DefaultResolver.LookupNetIP
 	}

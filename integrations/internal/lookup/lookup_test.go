@@ -19,7 +19,7 @@ type fakeDNS struct {
 }
 
 func (f *fakeDNS) names() *Names {
-	return &Names{resolver: func(context.Context, string, string) ([]netip.Addr, error) {
+	return &Names{Resolver: func(context.Context, string, string) ([]netip.Addr, error) {
 		f.queries++
 		address, err := f.address, f.err
 		time.Sleep(f.delay)
@@ -86,7 +86,7 @@ func TestAllAddressesAreTried(t *testing.T) {
 	}
 	defer listener.Close()
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	names := &Names{resolver: func(context.Context, string, string) ([]netip.Addr, error) {
+	names := &Names{Resolver: func(context.Context, string, string) ([]netip.Addr, error) {
 		return []netip.Addr{netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("127.0.0.3"), netip.MustParseAddr("127.0.0.1")}, nil
 	}}
 	// The first address hangs, and the second refuses the connection.

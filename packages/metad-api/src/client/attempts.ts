@@ -1,6 +1,6 @@
 import type { Attempt, Connection } from './connection.ts';
 import type { NoAnswer, NodeAnswer, Outgoing, Signals } from './exchange.ts';
-import { pause, type RingNode } from './node-ring.ts';
+import { labelOf, pause, type RingNode } from './node-ring.ts';
 import { HEALTH, type Health, type ProbeOptions } from './probes.ts';
 
 /** How long a node may fail its probes during a read, before the call leaves it for a better one. */
@@ -232,7 +232,7 @@ function isDenial({ result }: Attempt): boolean {
 }
 
 function doubtedDenial(node: RingNode, unresponsive: readonly RingNode[]): Attempt {
-  const origins = unresponsive.map(({ url }) => url.origin).join(', ');
+  const origins = unresponsive.map(labelOf).join(', ');
   const reason = `the node denied access, but it may not know the credential, because it has lost its data or its contact with the leader. The denial could not be confirmed: no response from ${origins}`;
   return { node, result: noAnswer(reason, false), isDoubtedDenial: true };
 }

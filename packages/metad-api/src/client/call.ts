@@ -4,7 +4,7 @@ import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import { pause, type RingNode } from './node-ring.ts';
+import { labelOf, pause, type RingNode } from './node-ring.ts';
 
 /** Options of every call. */
 export interface CallOptions {
@@ -51,6 +51,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
   const timed = { ...plan, deadlineMs: performance.now() + plan.timeoutMs, patienceMs, isIdempotent };
   const attempts = new Attempts(connection, timed);
   const classifyAttempt = (attempt: Attempt) => classify(attempt, plan);
+  await connection.resolveNames();
   if (plan.choosesNode) await attempts.chooseNode();
   let failures = 0;
   let mayHaveApplied = false;
@@ -125,7 +126,7 @@ function givenUp(
   const kind = mayHaveApplied ? 'unknownOutcome' : 'unavailable';
   const status = result.type === 'answer' ? result.status : null;
   const cause = result.type === 'failed' ? result.cause : undefined;
-  return new MetadError(kind, `${summary}; last failure: ${node.url.origin}: ${reason}`, {
+  return new MetadError(kind, `${summary}; last failure: ${labelOf(node)}: ${reason}`, {
     status,
     cause,
     mayHaveApplied,

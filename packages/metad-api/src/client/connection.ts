@@ -3,7 +3,16 @@ import { createTransport } from '#platform';
 import { AMOUNT, HEADERS, oneOf, TLS } from './checks.ts';
 import type { ExchangeLimits, NoAnswer, NodeAnswer, Outgoing, Signals, Transport } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import { type Backoff, MAX_TIMER_MS, NodeRing, pauseAfterMs, type RingNode } from './node-ring.ts';
+import {
+  type Backoff,
+  hasName,
+  labelOf,
+  MAX_TIMER_MS,
+  NodeRing,
+  pause,
+  pauseAfterMs,
+  type RingNode,
+} from './node-ring.ts';
 import { type Port, Probes } from './probes.ts';
 import type { Session } from './session.ts';
 
@@ -11,7 +20,7 @@ import type { Session } from './session.ts';
 export interface ConnectionOptions {
   /**
    * URLs of the nodes, such as `http://10.0.0.1:8080`. If a URL has a path, that path is used as a prefix for every
-   * request. The client stays with one node, and switches to the next if that node fails or becomes stale (has not
+   * request. In Node.js, a DNS name stands for all its addresses. The client stays with one node, and switches to the next if that node fails or becomes stale (has not
    * recently confirmed that it has every write).
    */
   readonly endpoints: readonly string[];
@@ -58,6 +67,9 @@ const DEFAULT_FIRST_BACKOFF_MS = 200;
 const DEFAULT_MAX_BACKOFF_MS = 5000;
 /** Limit for `Retry-After`: a node that specifies a longer time is tried again after this one. */
 const MAX_RETRY_AFTER_MS = 30_000;
+const RESOLVE_EVERY_MS = 60_000;
+/** How long the first calls wait for the addresses, so that a slow lookup of one name does not block the other endpoints. */
+const FIRST_LOOKUP_MS = 300;
 
 export interface Attempt {
   readonly node: RingNode;
@@ -89,6 +101,8 @@ export class Connection {
   readonly #closing = new AbortController();
   /** The newest version in any response so far. */
   #version = 0;
+  #resolveAtMs = 0;
+  #firstLookup: Promise<unknown> | undefined;
 
   /** Without a session, requests have no session token. */
   constructor(options: ConnectionOptions, session: Session | null = null, port: Port = 'metadata') {
@@ -129,6 +143,30 @@ export class Connection {
     if (this.#version === newest) this.#version = version;
   }
 
+  /**
+   * Updates the nodes from DNS, if that is due. Only the first lookup is awaited. After a failed lookup, the nodes stay
+   * as they are, and the next connection reports the failure. No timer runs, so an idle client sends no queries.
+   */
+  async resolveNames(): Promise<void> {
+    if (performance.now() >= this.#resolveAtMs) {
+      this.#resolveAtMs = performance.now() + RESOLVE_EVERY_MS;
+      const lookups = this.#ring.endpoints.map(async (endpoint) => {
+        const addresses = hasName(endpoint.url) && (await this.#transport.addressesOf?.(endpoint.url));
+        if (addresses) this.#ring.setAddresses(endpoint, addresses);
+      });
+      const [all, ended] = [Promise.allSettled(lookups), new AbortController()];
+      this.#firstLookup ??= Promise.race([all, pause(FIRST_LOOKUP_MS, [ended.signal])]).then(() =>
+        ended.abort(),
+      );
+    }
+    await this.#firstLookup;
+  }
+
+  /** False once DNS no longer lists the node. */
+  has(node: RingNode): boolean {
+    return this.#ring.has(node);
+  }
+
   /** The node in use. */
   get current(): RingNode {
     return this.#ring.next(performance.now());
@@ -145,14 +183,14 @@ export class Connection {
   }
 
   #send(
-    { url }: RingNode,
+    { url, address }: RingNode,
     request: Outgoing,
     signal: AbortSignal | Signals | undefined,
   ): Promise<NodeAnswer | NoAnswer> {
     const target = url.pathname.replace(/\/$/, '') + request.target;
     const headers = { ...this.#headers, ...request.headers };
     const timeLimitMs = Math.min(request.timeLimitMs, MAX_TIMER_MS);
-    const options = { limits: this.#limits, signals: this.signals(signal) };
+    const options = { limits: this.#limits, signals: this.signals(signal), address };
     return this.#transport.exchange(url, { ...request, target, headers, timeLimitMs }, options);
   }
 
@@ -175,7 +213,7 @@ export class Connection {
   giveUp(node: RingNode, reason: string, hopeless: Set<RingNode>): void {
     hopeless.add(node);
     if (this.othersThan(node).every((other) => hopeless.has(other)))
-      throw new MetadError('invalid', `${node.url.origin}: ${reason}`);
+      throw new MetadError('invalid', `${labelOf(node)}: ${reason}`);
   }
 
   /** All other nodes, whether or not they have failed lately. */

@@ -4,7 +4,7 @@ import { Attempts, WRITE_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import type { Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import type { RingNode } from './node-ring.ts';
+import { labelOf, type RingNode } from './node-ring.ts';
 
 export interface DownloadPlan<T> {
   /** Its time limit holds for each node. */
@@ -38,6 +38,7 @@ export async function download<T>(connection: Connection, plan: DownloadPlan<T>)
     isIdempotent: true,
     deadlineMs: Number.POSITIVE_INFINITY,
   });
+  await connection.resolveNames();
   if (plan.choosesNode) await attempts.chooseNode();
   const failures: Failure[] = [];
   const first = connection.current;
@@ -84,8 +85,8 @@ function versionIn({ attempt: { result } }: Failure): number {
 
 function givenUp(failures: readonly Failure[], unresponsive: readonly RingNode[]): MetadError {
   const reasons = [
-    ...failures.map(({ attempt, reason }) => `${attempt.node.url.origin}: ${reason}`),
-    ...unresponsive.map(({ url }) => `${url.origin}: does not respond`),
+    ...failures.map(({ attempt, reason }) => `${labelOf(attempt.node)}: ${reason}`),
+    ...unresponsive.map((node) => `${labelOf(node)}: does not respond`),
   ];
   const first = failures[0]?.attempt.result;
   // A node that is only busy will have the file later, even if the other nodes cannot provide it.

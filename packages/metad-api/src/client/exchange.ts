@@ -55,6 +55,8 @@ export type Signals = readonly AbortSignal[];
 export interface ExchangeOptions {
   readonly limits: ExchangeLimits;
   readonly signals: Signals;
+  /** Which address of the node's name to connect to. The `Host` header and TLS still use the name. */
+  readonly address?: string | undefined;
 }
 
 export interface TransportOptions {
@@ -68,6 +70,8 @@ export interface Transport {
    * the reason of an aborted signal, and then closes the connection.
    */
   exchange(node: URL, outgoing: Outgoing, options: ExchangeOptions): Promise<NodeAnswer | NoAnswer>;
+  /** Returns one address for each node behind the URL's name. Absent in a browser, which resolves names by itself. */
+  addressesOf?(node: URL): Promise<readonly string[]>;
   close(): void;
 }
 

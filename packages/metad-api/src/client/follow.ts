@@ -13,7 +13,7 @@ import { type ChangePage, type HistoryTree, isChangePage } from './documents.ts'
 import { targetOf } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import { pause, type RingNode } from './node-ring.ts';
-import type { WatchOptions } from './watch.ts';
+import { placeOf, type WatchOptions } from './watch.ts';
 
 export interface FollowOptions extends Pick<WatchOptions, 'signal' | 'onFailure'> {
   /**
@@ -92,16 +92,17 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
   const limits = { deadlineMs: Number.POSITIVE_INFINITY, patienceMs: READ_PATIENCE_MS };
   const olderNodes = new Set<RingNode>();
   for (let failures = 1; ; failures += 1) {
+    await connection.resolveNames();
     const attempt = await new Attempts(connection, { outgoing, signal, ...limits }).send();
     const outcome = classify(attempt);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') throw outcome.error;
     if (isIdleClose(attempt)) continue;
-    if (lacksRoute(attempt) && olderNodes.add(attempt.node).size === connection.size)
+    if (lacksRoute(attempt) && olderNodes.add(attempt.node).size >= connection.size)
       throw new MetadError('notFound', 'no node supports /v1/changes; upgrade the nodes', { status: 404 });
     connection.moveOn(attempt);
     const retryMs = Math.round(connection.pauseMs(failures));
-    onFailure?.({ endpoint: attempt.node.url.href, reason: outcome.reason, retryMs });
+    onFailure?.({ ...placeOf(attempt.node), reason: outcome.reason, retryMs });
     await pause(retryMs, connection.signals(signal));
   }
 }

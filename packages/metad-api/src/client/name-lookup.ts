@@ -13,6 +13,8 @@ const FRESH_MS = 10_000;
 /** Each address but the last gets this much time to connect. The default of Node.js is too short for distant sites. */
 const ATTEMPT_MS = 500;
 const MAX_NAMES = 1024;
+/** A client may probe all of its nodes at once. */
+const MAX_NODES_PER_NAME = 256;
 
 interface Name {
   known: { readonly addresses: LookupAddress[]; readonly at: number; readonly wasSlow: boolean } | null;
@@ -27,16 +29,36 @@ export interface LookupOptions {
   readonly timeoutMs: number;
   /** Whether a credential goes to a server that has not proved its identity. An old address may have a new owner. */
   readonly needsFreshAddress?: boolean;
+  /** One of the results of `nodeAddresses`. While the name has this address, the others of its family are not tried. */
+  readonly address?: string | undefined;
 }
 
 /** Returns the options with which `net.connect` or `http.request` resolves a name, and tries all of its addresses. */
 export function lookupOptions(options: LookupOptions) {
   const lookup: LookupFunction = (host, { hints = 0 }, callback) =>
     void resolve(host, hints, options).then(
-      (addresses) => process.nextTick(callback, null, addresses),
+      (addresses) => process.nextTick(callback, null, narrow(addresses, options.address)),
       (error) => process.nextTick(callback, error, []),
     );
   return { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
+}
+
+/**
+ * Returns one address for each node behind a name. A node often has both an IPv4 and an IPv6 address, so the result has
+ * only the family with more addresses, or else the one that the system prefers.
+ */
+export async function nodeAddresses(host: string, options: LookupOptions): Promise<string[]> {
+  const found = await resolve(host, dns.ADDRCONFIG, options);
+  const [largest = []] = [...Map.groupBy(found, ({ family }) => family).values()]
+    .map((family) => [...new Set(family.map(({ address }) => address))])
+    .sort((a, b) => b.length - a.length);
+  return largest.slice(0, MAX_NODES_PER_NAME);
+}
+
+/** The other family remains as a fallback, because this machine may have no route for the chosen one. */
+function narrow(addresses: LookupAddress[], chosen: string | undefined): LookupAddress[] {
+  const own = addresses.find(({ address }) => address === chosen);
+  return own === undefined ? addresses : [own, ...addresses.filter(({ family }) => family !== own.family)];
 }
 
 async function resolve(host: string, hints: number, options: LookupOptions): Promise<LookupAddress[]> {

@@ -5,7 +5,6 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
-import { isIP } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type {
@@ -16,7 +15,8 @@ import type {
   Transport,
   TransportOptions,
 } from './exchange.ts';
-import { lookupOptions } from './name-lookup.ts';
+import { lookupOptions, nodeAddresses } from './name-lookup.ts';
+import { hasName } from './node-ring.ts';
 
 /** Idle connections that are kept for later requests, per node. */
 const MAX_IDLE_CONNECTIONS = 8;
@@ -33,6 +33,11 @@ export function createTransport({ tls }: TransportOptions): Transport {
   const keepAliveOptions = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
   const httpAgent = new http.Agent(keepAliveOptions);
   const httpsAgent = new https.Agent({ ...keepAliveOptions, ...tls });
+  // An agent keeps its connections by host name, but each address of a name needs its own.
+  for (const agent of [httpAgent, httpsAgent]) {
+    const nameOf = agent.getName.bind(agent);
+    agent.getName = (options) => `${nameOf(options)}:${Object(options).nodeAddress}`;
+  }
   // Any later request may open the connection that the next token is sent on.
   let hasSentToken = false;
   return {
@@ -44,9 +49,16 @@ export function createTransport({ tls }: TransportOptions): Transport {
       const lookup = lookupOptions({
         timeoutMs: LOOKUP_TIMEOUT_MS,
         needsFreshAddress: hasSentToken && !isSecure,
+        address: options.address,
       });
-      return exchange({ agent: isSecure ? httpsAgent : httpAgent, ...lookup }, node, outgoing, options);
+      const connection = {
+        agent: isSecure ? httpsAgent : httpAgent,
+        nodeAddress: options.address,
+        ...lookup,
+      };
+      return exchange(connection, node, outgoing, options);
     },
+    addressesOf: (node) => nodeAddresses(node.hostname, { timeoutMs: LOOKUP_TIMEOUT_MS }),
     close() {
       httpAgent.destroy();
       httpsAgent.destroy();
@@ -84,8 +96,7 @@ function exchange(
   const limitConnect = (limitMs: number): NodeJS.Timeout =>
     giveUpAfter(Math.min(limits.connectTimeoutMs, limitMs), 'did not accept a connection');
   // The lookup of a name has its own time limit, and the limit for the connection begins after it.
-  const hasName = isIP(node.hostname.replace(/^\[|\]$/g, '')) === 0;
-  let timer = hasName
+  let timer = hasName(node)
     ? giveUpAfter(outgoing.timeLimitMs, 'was not found in DNS')
     : limitConnect(outgoing.timeLimitMs);
   const resolved = (): void => {

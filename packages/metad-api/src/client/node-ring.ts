@@ -3,6 +3,10 @@ import type { Signals } from './exchange.ts';
 /** A node that the client may use. */
 export interface RingNode {
   readonly url: URL;
+  /** Set if the name in `url` stands for several nodes. */
+  readonly address: string | undefined;
+  /** The client starts at the node with the lowest rank. */
+  readonly rank: number;
   /** The node is not used before this time of `performance.now()`, as its `Retry-After` requires. */
   notBeforeMs: number;
   /** Before this time, the node is not queried in place of a stale or hung one, because it has failed lately. */
@@ -11,7 +15,10 @@ export interface RingNode {
 
 /** The nodes of a cluster. The client uses one until it fails or is stale, then the next. */
 export class NodeRing {
-  readonly #nodes: readonly RingNode[];
+  /** One node for each configured URL. It is in the ring unless its name has several addresses. */
+  readonly endpoints: readonly RingNode[];
+  readonly #isRandom: boolean;
+  #nodes: readonly RingNode[];
   /** The index of the node in use. */
   #turn: number;
 
@@ -20,12 +27,37 @@ export class NodeRing {
     if (!Array.isArray(endpoints)) throw new TypeError('endpoints: expected an array of URLs');
     if (endpoints.length === 0)
       throw new TypeError('endpoints: the list is empty; specify at least one node');
-    this.#nodes = endpoints.map((endpoint) => ({
-      url: parseEndpoint(endpoint),
-      notBeforeMs: 0,
-      coolsDownUntilMs: 0,
-    }));
-    this.#turn = startAt === 'first' ? 0 : Math.floor(Math.random() * endpoints.length);
+    this.#isRandom = startAt !== 'first';
+    this.endpoints = endpoints.map((endpoint) => this.#newNode(parseEndpoint(endpoint)));
+    this.#nodes = this.endpoints;
+    this.#turn = this.#nodes.indexOf(this.#favorite);
+  }
+
+  /**
+   * Replaces the nodes of an endpoint. If a new node has the lowest rank, the client moves to it. Of all clients, each
+   * new node therefore gets an equal share, and no other client moves (rendezvous hashing).
+   */
+  setAddresses(endpoint: RingNode, addresses: readonly string[]): void {
+    const [old, current] = [this.#nodes, this.#at(this.#turn)];
+    const nodesOf = ({ url }: RingNode) => old.filter((node) => node.url === url);
+    const nodeAt = (address: string) =>
+      nodesOf(endpoint).find((node) => node.address === address) ?? this.#newNode(endpoint.url, address);
+    const own = addresses.length < 2 ? [endpoint] : addresses.map(nodeAt).sort((a, b) => a.rank - b.rank);
+    this.#nodes = this.endpoints.flatMap((one) => (one === endpoint ? own : nodesOf(one)));
+    const stays = this.has(current) && (!this.#isRandom || old.includes(this.#favorite));
+    this.use(stays ? current : this.#favorite);
+  }
+
+  has(node: RingNode): boolean {
+    return this.#nodes.includes(node);
+  }
+
+  get #favorite(): RingNode {
+    return this.#nodes.reduce((best, node) => (node.rank < best.rank ? node : best));
+  }
+
+  #newNode(url: URL, address?: string): RingNode {
+    return { url, address, rank: this.#isRandom ? Math.random() : 0, notBeforeMs: 0, coolsDownUntilMs: 0 };
   }
 
   get size(): number {
@@ -48,8 +80,8 @@ export class NodeRing {
 
   /** The other nodes, in the order in which they follow this one. */
   othersThan(node: RingNode): RingNode[] {
-    const turn = this.#nodes.indexOf(node);
-    return this.#nodes.map((_, step) => this.#at(turn + step)).slice(1);
+    const turn = Math.max(this.#nodes.indexOf(node), 0);
+    return this.#nodes.map((_, step) => this.#at(turn + step)).filter((other) => other !== node);
   }
 
   /** Those of the other nodes that may be queried now. */
@@ -60,7 +92,7 @@ export class NodeRing {
   }
 
   use(node: RingNode): void {
-    this.#turn = this.#nodes.indexOf(node);
+    if (this.has(node)) this.#turn = this.#nodes.indexOf(node);
   }
 
   #at(turn: number): RingNode {
@@ -68,6 +100,16 @@ export class NodeRing {
     if (node === undefined) throw new Error('bug: the list of nodes is empty');
     return node;
   }
+}
+
+/** Whether the URL has a DNS name. The parser of URLs has already normalized an IP address. */
+export function hasName({ hostname }: URL): boolean {
+  return !/^\[|^[\d.]+$/.test(hostname);
+}
+
+/** The node in a message. */
+export function labelOf({ url, address }: RingNode): string {
+  return address === undefined ? url.origin : `${url.origin} (${address})`;
 }
 
 function parseEndpoint(endpoint: string): URL {

@@ -46,7 +46,7 @@ export interface Race {
 export class Spare {
   readonly #connection: Connection;
   /** Separate from the times in the ring: a refused spare must not delay a failover, or another call. */
-  readonly #coolsDownUntilMs = new Map<RingNode, number>();
+  readonly #coolsDownUntilMs = new WeakMap<RingNode, number>();
 
   constructor(connection: Connection) {
     this.#connection = connection;

@@ -68,9 +68,15 @@ export interface ClaimOptions {
 
 export interface WatchFailure {
   readonly endpoint: string;
+  /** The IP address of the node, if the name in `endpoint` has several. */
+  readonly address?: string;
   readonly reason: string;
   /** Time until the next attempt. */
   readonly retryMs: number;
+}
+
+export function placeOf({ url, address }: RingNode): Pick<WatchFailure, 'endpoint' | 'address'> {
+  return { endpoint: url.href, ...(address !== undefined && { address }) };
 }
 
 const DEFAULT_WAIT_SECONDS = 30;
@@ -148,6 +154,7 @@ class Watcher {
   /** The version of the last state that the caller got. The content is the same up to `#version`. */
   #yieldedVersion: number | null;
   #doubt: Doubt | null = null;
+  #lastNode: RingNode | null = null;
   /** Whether the last response came from a stale node. */
   #wasLastAnswerStale = false;
   #failures = 0;
@@ -169,11 +176,15 @@ class Watcher {
     // is cut off from the leader also responds with time-outs.
     let quietSinceMs = performance.now();
     for (;;) {
+      await this.#connection.resolveNames();
+      // The name may now lead to another cluster.
+      if (this.#lastNode !== null && !this.#connection.has(this.#lastNode)) this.#doubt ??= 'lost';
       const askedMs = performance.now();
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
       const isLongPoll = this.#isLongPoll;
       const { attempt, outcome } = await this.#ask(minVersion, askedMs - quietSinceMs);
+      this.#lastNode = attempt.node;
       const wasHeld = performance.now() - askedMs >= SHORT_HOLD_MS;
       if (wasHeld) this.#quickAnswers = 0;
       if (outcome.type === 'refused') throw outcome.error;
@@ -232,16 +243,16 @@ class Watcher {
       delayMs: jitterSeconds ? Number.POSITIVE_INFINITY : spareAfterMs - quietMs,
       classify: (attempt) => this.#classifySpare(attempt, classifyAttempt(attempt)),
       signal,
-      onLeave: ({ url }) =>
+      onLeave: (node) =>
         onFailure?.({
-          endpoint: url.href,
+          ...placeOf(node),
           reason: 'is unresponsive: another node responded first, so the watch has moved to that node',
           retryMs: 0,
         }),
     });
     if (isStale(first.result) && !this.#wasLastAnswerStale)
       onFailure?.({
-        endpoint: first.node.url.href,
+        ...placeOf(first.node),
         reason:
           'is stale: it has not recently confirmed that it has every write, so its data may be out of date',
         retryMs: 0,
@@ -359,7 +370,7 @@ class Watcher {
     this.#failures += 1;
     this.#connection.moveOn(attempt);
     const retryMs = Math.round(this.#connection.pauseMs(this.#failures));
-    this.#options.onFailure?.({ endpoint: attempt.node.url.href, reason, retryMs });
+    this.#options.onFailure?.({ ...placeOf(attempt.node), reason, retryMs });
     await this.#pause(retryMs);
   }
 

@@ -1,7 +1,9 @@
+import dns from 'node:dns';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MetadClient } from '../../src/client/index.ts';
+import { createTransport } from '../../src/client/node-platform.ts';
 import { show } from '../support/client-stub.ts';
 
 // Nodes behind a TLS proxy. The self-signed certificate is for localhost and valid for a century.
@@ -58,6 +60,26 @@ test('sends nothing to an endpoint without a trusted certificate', async () => {
     .catch((reason: unknown) => reason);
   expect(error).toMatchObject({ kind: 'unavailable', mayHaveApplied: false });
   expect(error).toHaveProperty('cause.code', 'DEPTH_ZERO_SELF_SIGNED_CERT');
+});
+
+test('verifies the name at an address of that name', async () => {
+  const { port } = new URL(await serve());
+  const found = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+  const lookup = (_host: string, _options: object, done: (error: null, all: unknown) => void) =>
+    done(null, found);
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const transport = createTransport({ tls: { ca: CERT } });
+  onTestFinished(() => transport.close());
+  const get = (name: string) =>
+    transport.exchange(
+      new URL(`https://${name}:${port}`),
+      { method: 'GET', target: '/', headers: {}, timeLimitMs: 20_000 },
+      { limits: { connectTimeoutMs: 20_000, maxResponseBytes: 100 }, signals: [], address: '127.0.0.1' },
+    );
+  expect(await get('localhost')).toMatchObject({ status: 200 });
+  // The certificate also lists 127.0.0.1.
+  expect(await get('other.test')).toHaveProperty('cause.code', 'ERR_TLS_CERT_ALTNAME_INVALID');
 });
 
 test('sends its own certificate when the server asks for it', async () => {
