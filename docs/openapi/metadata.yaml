@@ -229,15 +229,16 @@ components:
       "200":
         description: The data that the client may read. An event stream sends a `state` event when it opens, and after each change
         headers: *readHeaders
+        # Generated clients parse the first media type, so it must be the default of `Accept`.
         content:
-          text/plain: *string
-          text/event-stream: *string
           application/json:
             schema:
               anyOf:
                 - $ref: "#/components/schemas/Envelope"
-                - $ref: "#/components/schemas/Value"
                 - $ref: "#/components/schemas/PatchEnvelope"
+                - $ref: "#/components/schemas/Value"
+          text/plain: *string
+          text/event-stream: *string
           application/yaml:
             schema: { $ref: "#/components/schemas/Value" }
       "304":
@@ -251,12 +252,12 @@ components:
         description: The path does not exist, or the client may not read it
         headers: *readHeaders
         content:
-          text/plain: *string
           application/json:
             schema:
               anyOf:
                 - $ref: "#/components/schemas/Envelope"
                 - $ref: "#/components/schemas/NotFound"
+          text/plain: *string
           application/yaml:
             schema: { $ref: "#/components/schemas/NotFound" }
       "429":

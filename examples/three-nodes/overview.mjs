@@ -20,7 +20,7 @@ export function overview(nodes, { leader, sampled, dataDir }) {
 ${addresses(nodes)}
 
 ${leader === null ? 'There is no leader yet.' : `Node ${leader.id} leads in term ${leader.term}.`}
-${sampled ? 'The sample data describes three hosts of a small shop. This machine acts as one of them, web-1.' : 'The cluster contains data already, so no sample data was loaded.'}
+${sampled ? 'The sample data describes three hosts of a small shop. This machine acts as one of them, web-1.\nThis script has read the metadata of each host once, so the console shows them as served for 10 minutes.' : 'The cluster contains data already, so no sample data was loaded.'}
 Data and logs: ${dataDir}/node-1, ${dataDir}/node-1.log …
 
 Web console: ${url(first.manage)}/console/

@@ -10,6 +10,7 @@ const METADCTL = fileURLToPath(new URL('../../packages/cluster-api/bin/metadctl.
 export class SampleError extends Error {}
 
 const TIMEOUT_MS = 20_000;
+const SAMPLE_ADDRESSES = ['10.0.0.11', '10.0.0.12', '10.0.0.21'];
 
 /**
  * Writes the sample data through the manage API at `manageUrl`, if the cluster is empty.
@@ -31,6 +32,18 @@ export async function loadSampleIfEmpty(manageUrl) {
     throw new SampleError(`The sample data could not be loaded: ${error.stderr?.trim() || error.message}`);
   }
   return true;
+}
+
+/**
+ * Reads `/self` once as each host of the sample, as a VM does when it boots. Otherwise the console would show all hosts
+ * as silent. A refusal is harmless here, for example if the user's flags require session tokens.
+ *
+ * @param {string} metadataUrl
+ */
+export async function bootSampleHosts(metadataUrl) {
+  const read = (address) =>
+    request(`${metadataUrl}/self?consistency=linearizable`, { headers: { 'x-forwarded-for': address } });
+  await Promise.allSettled(SAMPLE_ADDRESSES.map(read));
 }
 
 /** A new cluster gets the feature level of hosts a moment after its first leader. */

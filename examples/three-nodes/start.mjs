@@ -17,7 +17,7 @@ import { ClusterError, HOST, NodeProcess, planNodes } from './node-process.mjs';
 import { readOptions, USAGE, UsageError } from './options.mjs';
 import { overview } from './overview.mjs';
 import { unusablePorts } from './ports.mjs';
-import { loadSampleIfEmpty, SampleError } from './sample.mjs';
+import { bootSampleHosts, loadSampleIfEmpty, SampleError } from './sample.mjs';
 
 const DEFAULT_DATA_DIR = fileURLToPath(new URL('../../.metad', import.meta.url));
 /** The time to wait for the other nodes once a majority is ready. */
@@ -61,6 +61,7 @@ async function run(nodes, options, signal) {
   if (signal.aborted) return;
   const reported = Promise.all(nodes.map((node) => reportEnd(node, signal)));
   const sampled = options.sample && (await loadSampleIfEmpty(`http://${HOST}:${ready[0].plan.ports.manage}`));
+  if (sampled) await bootSampleHosts(`http://${HOST}:${ready[0].plan.ports.metadata}`);
   const leader = await currentLeader(nodes);
   if (signal.aborted) return;
   noteLeader(leader);

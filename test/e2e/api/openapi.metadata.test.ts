@@ -104,6 +104,14 @@ beforeAll(async () => {
   await addHost('web', WEB);
 });
 
+test('a generated client parses the format that it requests by default', () => {
+  for (const [name] of DATA_READS)
+    for (const status of [200, 404])
+      expect(Object.keys(OPERATIONS.get(name)?.responses?.[status]?.content ?? {})[0]).toBe(
+        'application/json',
+      );
+});
+
 test('features that are off', async () => {
   await expectStatus(TOKEN, 405, { headers: { 'X-Metad-Token-TTL-Seconds': '60' } });
   await expectStatus(IDENTITY, 405, FOR_VAULT);

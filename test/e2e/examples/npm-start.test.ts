@@ -61,6 +61,7 @@ describe('npm start', () => {
     for (const id of [1, 2, 3]) expect(first.log).toContain(`http://127.0.0.1:${port('metadata', id)}`);
     expect(first.log).toContain(`Web console: http://127.0.0.1:${port('manage', 1)}/console/\n`);
     expect(first.log.match(/^ {2}curl /gm)).toHaveLength(3);
+    expect(await read('manage', 1, '/v1/states')).toMatchObject({ total: { served: 3, silent: 0 } });
     const [, endpoints] =
       /^ {2}export PATH=".*node_modules\/\.bin:\$PATH" METADCTL_ENDPOINTS=(.+)$/m.exec(first.log) ?? [];
     expect(await read('metadata', 1, '/self')).toEqual(expect.any(Object));

@@ -78,7 +78,7 @@ export class Guest {
 }
 
 const isStream = ({ headers }: Pick<Reply, 'headers'>): boolean =>
-  headers['content-type'] === 'text/event-stream';
+  String(headers['content-type']).startsWith('text/event-stream');
 
 /** Resolves to a complete response, or to the part of a stream that has arrived. Otherwise null. */
 function collect(options: http.RequestOptions): Promise<Reply | null> {

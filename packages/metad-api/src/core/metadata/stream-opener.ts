@@ -16,7 +16,8 @@ import { EventStream, type EventStreams } from './event-stream.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
 import type { PendingResponse } from './pending-response.ts';
 
-const EVENT_STREAM = 'text/event-stream';
+/** Browsers always assume UTF-8, but without the charset, libraries such as Python's `requests` assume Latin-1. */
+const EVENT_STREAM = 'text/event-stream; charset=utf-8';
 
 /** `X-Accel-Buffering` stops nginx from buffering events. */
 const FIELDS = Object.entries({

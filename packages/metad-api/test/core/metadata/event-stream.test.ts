@@ -36,12 +36,12 @@ describe('a stream', () => {
     const node = await openNode();
     const { fields } = await TestStream.open(node, '/');
     expect(fields.join('|')).toBe(
-      'Content-Type|text/event-stream|Cache-Control|private, no-cache|Vary|Accept|X-Accel-Buffering|no|X-Metad-Version|2',
+      'Content-Type|text/event-stream; charset=utf-8|Cache-Control|private, no-cache|Vary|Accept|X-Accel-Buffering|no|X-Metad-Version|2',
     );
     const head = await node.metadata('/', { method: 'HEAD', headers: { accept: 'text/event-stream' } });
     expect([head.status, head.headers.get('content-type'), await head.text()]).toEqual([
       200,
-      'text/event-stream',
+      'text/event-stream; charset=utf-8',
       '',
     ]);
     expect(node.apps.waiters()).toBe(1);

@@ -163,6 +163,8 @@ function requestListener(
     response.once('socket', (socket) =>
       setImmediate(() => {
         connections.pipelined.remove(socket);
+        // A large response sets a timeout on the socket. Node.js clears it only if the connection becomes idle.
+        socket.setTimeout(0);
         if (!socket.destroyed) runInScope(begin, request, response);
       }),
     );

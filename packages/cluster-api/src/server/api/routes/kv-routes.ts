@@ -147,16 +147,20 @@ function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
     const query = c.req.valid('query');
     const problem = await findStaleness(query, node);
     if (problem !== null) return respond(c, problem);
+    const headersAt = (version: number) => ({
+      'Content-Type': 'application/json',
+      'X-Metad-Version': String(version),
+    });
+    // As a stream, the response has no Content-Length, which is unknown.
     if (http.method === 'HEAD')
-      return respond(
-        c,
-        state.read((view) => jsonAnswer('', { version: view.version() })),
-      );
+      return respond(c, {
+        headers: headersAt(state.read((view) => view.version())),
+        stream: new Blob([]).stream(),
+      });
     const all = readAll.open();
     if (all === null)
       return respond(c, unavailable('too many clients are reading all keys: try again later'));
-    const headers = { 'Content-Type': 'application/json', 'X-Metad-Version': String(all.version) };
-    return respond(c, { headers, stream: all.body });
+    return respond(c, { headers: headersAt(all.version), stream: all.body });
   });
 }
 

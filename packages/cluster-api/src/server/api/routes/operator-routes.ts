@@ -279,16 +279,9 @@ function copyRoutes(app: PortApp, run: RunTask): void {
   addRoute(app, backup, async (c) => {
     const { http } = c.var;
     const query = c.req.valid('query');
-    // Without a body there is no need to copy the state.
+    // Without a body there is no need to copy the state. As a stream, the response has no Content-Length.
     if (http.method === 'HEAD')
-      return respond(c, {
-        status: 200,
-        contentType: BACKUP_TYPE,
-        body: '',
-        length: 0,
-        version: null,
-        headers: {},
-      });
+      return respond(c, { headers: { 'Content-Type': BACKUP_TYPE }, stream: new Blob([]).stream() });
     const task = { type: 'backup', consistency: query.consistency } as const;
     return respond(c, await whileConnected(c, (signal) => run(task, signal)));
   });

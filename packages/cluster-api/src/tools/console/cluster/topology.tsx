@@ -134,7 +134,10 @@ function noteOf(member: Member): string | null {
 function NodeMark({ member, x, y, isLabelAbove, tone }: PositionedMember & { readonly tone: Tone }) {
   const { id, role, status, lag, isVoter } = member;
   const free = status?.disk_free_bytes ?? null;
-  const facts = [...(lag === null ? [] : [`lag ${lag}`]), ...(free === null ? [] : [formatBytes(free)])];
+  const facts = [
+    ...(lag === null ? [] : [`lag ${lag}`]),
+    ...(free === null ? [] : [`${formatBytes(free)} free`]),
+  ];
   const top = isLabelAbove ? -RADIUS - 24 : RADIUS + 17;
   return (
     <g class={`node ${tone} ${isVoter ? '' : 'learner'}`} transform={`translate(${x} ${y})`}>

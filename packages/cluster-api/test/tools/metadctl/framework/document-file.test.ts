@@ -194,6 +194,12 @@ describe('write, then read', () => {
     );
   });
 
+  test('YAML has quotes around the strings that Go would read as numbers or times', () => {
+    for (const value of ['09_30', '0X1F', '0O17', '-0B1', '0b-1', '1_0e3', '2024-1-5', '2024-1-5 1:2:3'])
+      expect(formatYaml({ [value]: value })).toBe(`"${value}": "${value}"\n`);
+    expect(formatYaml([930, '10.0.0.1', '2.4.1', '1e3a'])).toBe('- 930\n- 10.0.0.1\n- 2.4.1\n- 1e3a\n');
+  });
+
   test('JSON gives the same tree', () => {
     fc.assert(
       fc.property(tree, fc.constantFrom('', '\t', '  '), (written, indent) => {
