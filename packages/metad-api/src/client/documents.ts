@@ -8,7 +8,10 @@ export type JsonValue =
  * Like `JsonValue`, but also accepts an object whose type is an `interface`. The client checks the fields of such an
  * object at run time. The tag excludes promises, maps, sets and typed arrays.
  */
-export type JsonInput = JsonValue | (object & { readonly [Symbol.toStringTag]?: never });
+export type JsonInput =
+  | JsonValue
+  | { readonly [name: string]: JsonInput | undefined }
+  | (object & { readonly [Symbol.toStringTag]?: never });
 
 export interface AccessRule {
   /** `*` matches any one name. */

@@ -1,7 +1,7 @@
 import { toBase64 } from '#platform';
 import { isString, type MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
-import { check, checkOptions, FLAG, FUNCTION, OBJECT, TEXTS, VERSION } from './checks.ts';
+import { check, checkOptions, checkWriteOptions, FLAG, FUNCTION, OBJECT, TEXTS, VERSION } from './checks.ts';
 import {
   isHiddenPage,
   isLeafPage,

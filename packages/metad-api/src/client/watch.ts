@@ -12,7 +12,7 @@ import {
   versionOf,
 } from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
-import { AMOUNT, check, FUNCTION, VERSION } from './checks.ts';
+import { AMOUNT, check, checkOptions, FUNCTION, VERSION } from './checks.ts';
 import { CLAIM, type Claim, claimedVersion, claimQuery } from './claim.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
