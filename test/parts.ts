@@ -33,7 +33,7 @@ export const SLOW_IN_PACKAGES = [
   'kv-store/test/snapshots/snapshot-store',
   'kv-store/test/state/{state-checkpoints,state-machine.first-level}',
   'metad-api/test/**/routes/*',
-  'metad-api/test/client/{index.real-apis,watch.following}',
+  'metad-api/test/client/{checks,index.real-apis,watch.following}',
   'metad-api/test/core/http/read-body',
   'metad-api/test/core/manage/*',
   'metad-api/test/core/manage/base/*',

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import dns from 'node:dns';
 import { once } from 'node:events';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -55,9 +56,14 @@ async function startGoWatchers(url: string, listed: readonly number[], faults: u
 }
 
 function startNodeWatchers(url: string, listed: readonly number[], faults: unknown[]): Seen[] {
-  const found = () => listed.map((id) => ({ address: addressOf(id), family: 4 }));
-  const lookup = (_host: string, _options: object, done: (error: null, all: unknown) => void) =>
-    done(null, found());
+  const lookup = (host: string, _options: object, done: (error: null, all: unknown) => void) => {
+    // A server looks up its own address too.
+    const addresses = isIP(host) ? [host] : listed.map(addressOf);
+    done(
+      null,
+      addresses.map((address) => ({ address, family: 4 })),
+    );
+  };
   vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
   return Array.from({ length: WATCHERS }, () => {
     const connection = new Connection({ endpoints: [url] });

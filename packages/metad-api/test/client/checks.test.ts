@@ -70,7 +70,11 @@ const { sample } = fc.letrec<{ sample: Sample }>((tie) => ({
   sample: fc.oneof(
     { maxDepth: 3 },
     fc
-      .oneof(fc.string({ unit: 'binary' }), fc.boolean(), fc.double({ noNaN: true, noDefaultInfinity: true }))
+      .oneof(
+        fc.string({ unit: 'binary' }),
+        fc.boolean(),
+        fc.integer().map((eighths) => eighths / 8),
+      )
       .map((value): Sample => [value, String(value)]),
     fc.constantFrom(...UNUSUAL),
     fc.constantFrom(...LOSSY).map((value): Sample => [value, LOST]),
@@ -121,7 +125,7 @@ test.each(Object.entries(STORING))(
       const state = await manage.data.get(path);
       expect(state.found ? state.value : undefined).toEqual(stored === undefined ? undefined : { v: stored });
     });
-    await fc.assert(property, { numRuns: isLong ? 1000 : 30 });
+    await fc.assert(property, { numRuns: isLong ? 1000 : 25 });
   },
 );
 

@@ -1,7 +1,7 @@
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, isIP } from 'node:net';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LINUX_ONLY } from '../../../../test/skips.ts';
 import { waitFor } from '../../../../test/wait-for.ts';
@@ -17,8 +17,12 @@ const [A, B, C] = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
 /** Replaces the system's resolver, and returns a function that changes the addresses and lets a minute pass. */
 function resolveTo(...first: string[]): (...later: string[]) => void {
   let [addresses, passedMs] = [first, 0];
-  const lookup = (_host: string, _options: object, done: (error: unknown, found?: unknown) => void) => {
-    const found = addresses.map((address) => ({ address, family: address.includes(':') ? 6 : 4 }));
+  const lookup = (host: string, _options: object, done: (error: unknown, found?: unknown) => void) => {
+    // A server looks up its own address too.
+    const found = (isIP(host) ? [host] : addresses).map((address) => ({
+      address,
+      family: address.includes(':') ? 6 : 4,
+    }));
     done(found.length === 0 ? Object.assign(new Error('no response'), { code: 'EAI_AGAIN' }) : null, found);
   };
   vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
