@@ -77,6 +77,7 @@ export class MetadClient {
       minVersion: asked = 0,
       claim,
       signal,
+      timeoutMs,
     } = checkOptions(options, { minVersion: VERSION, claim: CLAIM });
     const target = targetOf('', path, { consistency, ...(claim && claimQuery(claim)) });
     const minVersion = Math.max(this.version, asked);
@@ -88,7 +89,7 @@ export class MetadClient {
         timeLimitMs: this.#attemptTimeoutMs,
       },
       isWrite: false,
-      timeoutMs: options.timeoutMs ?? this.#timeoutMs,
+      timeoutMs: timeoutMs ?? this.#timeoutMs,
       signal,
       classify: (answer) => classifyState(answer, minVersion),
     });
