@@ -23,12 +23,19 @@ components:
     ec2Session: { type: apiKey, in: header, name: X-aws-ec2-metadata-token }
 
   schemas:
+    # The recursion is in an object, because openapi-python-client cannot read a union that refers to itself.
+    Tree:
+      description: Values by their names
+      type: object
+      additionalProperties:
+        anyOf:
+          - type: string
+          - $ref: "#/components/schemas/Tree"
     Value:
       description: A string, or a tree of strings
       anyOf:
         - type: string
-        - type: object
-          additionalProperties: { $ref: "#/components/schemas/Value" }
+        - $ref: "#/components/schemas/Tree"
     Envelope:
       description: The response body if the request has `envelope=true`, or if it has `patch=true` and gets the whole value
       type: object
