@@ -4,7 +4,7 @@ import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import { pause } from './node-ring.ts';
+import { labelOf, pause, type RingNode } from './node-ring.ts';
 
 /** Options of every call. */
 export interface CallOptions {
@@ -51,10 +51,12 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
   const timed = { ...plan, deadlineMs: performance.now() + plan.timeoutMs, patienceMs, isIdempotent };
   const attempts = new Attempts(connection, timed);
   const classifyAttempt = (attempt: Attempt) => classify(attempt, plan);
+  await connection.resolveNames();
   if (plan.choosesNode) await attempts.chooseNode();
   let failures = 0;
   let mayHaveApplied = false;
   let reported: Failure | null = null;
+  const hopeless = new Set<RingNode>();
   for (;;) {
     const leftMs = timed.deadlineMs - performance.now();
     const sent = await attempts.send().catch((error: unknown) => {
@@ -72,6 +74,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
       const coversAllAttempts = plan.refusesAll?.(outcome.error) ?? false;
       throw afterAttempts(outcome.error, mayHaveApplied && !coversAllAttempts);
     }
+    if (outcome.isPermanent) connection.giveUp(attempt.node, outcome.reason, hopeless);
     mayHaveApplied ||= plan.isWrite && outcome.mayHaveApplied;
     if (isIdleClose(attempt)) continue;
     if (plan.isUnrepeatable && outcome.mayHaveApplied)
@@ -123,7 +126,7 @@ function givenUp(
   const kind = mayHaveApplied ? 'unknownOutcome' : 'unavailable';
   const status = result.type === 'answer' ? result.status : null;
   const cause = result.type === 'failed' ? result.cause : undefined;
-  return new MetadError(kind, `${summary}; last failure: ${node.url.origin}: ${reason}`, {
+  return new MetadError(kind, `${summary}; last failure: ${labelOf(node)}: ${reason}`, {
     status,
     cause,
     mayHaveApplied,

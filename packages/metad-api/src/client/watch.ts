@@ -12,11 +12,12 @@ import {
   versionOf,
 } from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
-import { type Claim, claimedVersion, claimQuery } from './claim.ts';
+import { AMOUNT, check, checkOptions, FUNCTION, VERSION } from './checks.ts';
+import { CLAIM, type Claim, claimedVersion, claimQuery } from './claim.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
-import { pause } from './node-ring.ts';
+import { pause, type RingNode } from './node-ring.ts';
 import { type Copy, changedPaths, classifyPatched, type Patched } from './patches.ts';
 import { Spare, type SpareVerdict } from './spare.ts';
 
@@ -67,9 +68,15 @@ export interface ClaimOptions {
 
 export interface WatchFailure {
   readonly endpoint: string;
+  /** The IP address of the node, if the name in `endpoint` has several. */
+  readonly address?: string;
   readonly reason: string;
   /** Time until the next attempt. */
   readonly retryMs: number;
+}
+
+export function placeOf({ url, address }: RingNode): Pick<WatchFailure, 'endpoint' | 'address'> {
+  return { endpoint: url.href, ...(address !== undefined && { address }) };
 }
 
 const DEFAULT_WAIT_SECONDS = 30;
@@ -77,6 +84,15 @@ const DEFAULT_WAIT_SECONDS = 30;
 const DEFAULT_SPARE_AFTER_MS = 700;
 /** A node that responds sooner than this without a change does not hold requests. The watch then pauses between requests. */
 const SHORT_HOLD_MS = 500;
+
+const RULES = {
+  since: VERSION,
+  waitSeconds: AMOUNT,
+  jitterSeconds: AMOUNT,
+  spareAfterMs: AMOUNT,
+  onFailure: FUNCTION,
+  claim: FUNCTION,
+};
 
 export interface WatchSettings extends WatchOptions, ClaimOptions {
   readonly attemptTimeoutMs: number;
@@ -89,8 +105,10 @@ export interface WatchSettings extends WatchOptions, ClaimOptions {
 export async function* watch(
   connection: Connection,
   path: string,
-  options: WatchSettings,
+  given: WatchOptions & ClaimOptions,
+  fixed: WatchSettings,
 ): AsyncGenerator<MetadataState, void, undefined> {
+  const options = { ...checkOptions(given, RULES), ...fixed };
   const watcher = new Watcher(connection, path, options);
   try {
     for (;;) yield await watcher.next();
@@ -126,6 +144,7 @@ class Watcher {
   readonly #path: string;
   readonly #options: WatchSettings;
   readonly #spare: Spare;
+  readonly #hopeless = new Set<RingNode>();
   /** The client knows the state up to this version. Null before the first response. */
   #version: number | null;
   /** The last content, to compare with the next one. Null: no content. Undefined: unknown. */
@@ -135,6 +154,7 @@ class Watcher {
   /** The version of the last state that the caller got. The content is the same up to `#version`. */
   #yieldedVersion: number | null;
   #doubt: Doubt | null = null;
+  #lastNode: RingNode | null = null;
   /** Whether the last response came from a stale node. */
   #wasLastAnswerStale = false;
   #failures = 0;
@@ -156,15 +176,20 @@ class Watcher {
     // is cut off from the leader also responds with time-outs.
     let quietSinceMs = performance.now();
     for (;;) {
+      await this.#connection.resolveNames();
+      // The name may now lead to another cluster.
+      if (this.#lastNode !== null && !this.#connection.has(this.#lastNode)) this.#doubt ??= 'lost';
       const askedMs = performance.now();
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
       const isLongPoll = this.#isLongPoll;
       const { attempt, outcome } = await this.#ask(minVersion, askedMs - quietSinceMs);
+      this.#lastNode = attempt.node;
       const wasHeld = performance.now() - askedMs >= SHORT_HOLD_MS;
       if (wasHeld) this.#quickAnswers = 0;
       if (outcome.type === 'refused') throw outcome.error;
       if (outcome.type === 'failed') {
+        if (outcome.isPermanent) this.#connection.giveUp(attempt.node, outcome.reason, this.#hopeless);
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
         // The node may have failed because its data were damaged, so the next request fetches the whole content.
         this.#copy = null;
@@ -173,6 +198,7 @@ class Watcher {
         continue;
       }
       this.#failures = 0;
+      this.#hopeless.clear();
       this.#doubt = null;
       const seen = outcome.value;
       if (seen.state.version < minVersion) this.#beginAnew(newest, seen.state.version);
@@ -217,16 +243,16 @@ class Watcher {
       delayMs: jitterSeconds ? Number.POSITIVE_INFINITY : spareAfterMs - quietMs,
       classify: (attempt) => this.#classifySpare(attempt, classifyAttempt(attempt)),
       signal,
-      onLeave: ({ url }) =>
+      onLeave: (node) =>
         onFailure?.({
-          endpoint: url.href,
+          ...placeOf(node),
           reason: 'is unresponsive: another node responded first, so the watch has moved to that node',
           retryMs: 0,
         }),
     });
     if (isStale(first.result) && !this.#wasLastAnswerStale)
       onFailure?.({
-        endpoint: first.node.url.href,
+        ...placeOf(first.node),
         reason:
           'is stale: it has not recently confirmed that it has every write, so its data may be out of date',
         retryMs: 0,
@@ -302,8 +328,8 @@ class Watcher {
    * `#version`, so the claim specifies this newer version.
    */
   #claim(): Claim | null {
-    const claim = this.#options.claim?.();
-    if (claim === undefined || claimedVersion(claim) !== this.#yieldedVersion) return null;
+    const claim = check('the result of claim', this.#options.claim?.(), CLAIM);
+    if (!claim || claimedVersion(claim) !== this.#yieldedVersion) return null;
     return claimQuery(claim, this.#version ?? undefined);
   }
 
@@ -344,7 +370,7 @@ class Watcher {
     this.#failures += 1;
     this.#connection.moveOn(attempt);
     const retryMs = Math.round(this.#connection.pauseMs(this.#failures));
-    this.#options.onFailure?.({ endpoint: attempt.node.url.href, reason, retryMs });
+    this.#options.onFailure?.({ ...placeOf(attempt.node), reason, retryMs });
     await this.#pause(retryMs);
   }
 
