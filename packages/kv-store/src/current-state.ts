@@ -219,6 +219,8 @@ export class CurrentState {
       lastRepair,
       damagedGeneration,
       ...(isDisputed && { isDisputed: false }),
+      // A node that had set its state aside has already reported that to its peers.
+      ...(this.#aside === null && { owesRenewal: true }),
     };
   }
 

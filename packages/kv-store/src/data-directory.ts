@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { LogId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
@@ -10,6 +10,7 @@ import {
   positionFromLog,
   removePlaceholdersExcept,
 } from './damaged-state.ts';
+import { uriOf, withIndexInMemory } from './files/database.ts';
 import {
   copyPrivately,
   createPrivately,
@@ -27,16 +28,10 @@ import {
   namingFile,
   REBUILD_ADVICE,
   StoreError,
-  staleWalError,
+  walCopyError,
 } from './files/store-error.ts';
-import {
-  appliedAtStop,
-  checkLogSinceStop,
-  forgetLastStop,
-  type LastStop,
-  readLastStop,
-  refuseLostLog,
-} from './last-stop.ts';
+import { hasWalHeader } from './files/wal-files.ts';
+import { checkLogSinceStop, readLastStop, refuseLostLog, removeKeptWals } from './last-stop.ts';
 import { LogStore } from './log/log-store.ts';
 import { canRepair, contradiction, remember } from './remembered.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
@@ -91,29 +86,32 @@ export interface OpenFiles {
   readonly snapshots: SnapshotStore;
 }
 
+interface OpenOptions {
+  readonly repairs: boolean;
+  readonly isDiskFull: boolean;
+  readonly onStep: (step: SnapshotStep | KeepStep) => void;
+}
+
 /**
  * Opens all files and checks that they belong together. Only then removes unfinished files, so that a damaged directory
  * loses nothing. With `repairs`, sets a damaged state aside if the node can repair it.
  */
-export function openFiles(
-  dataDir: string,
-  {
-    repairs,
-    onStep,
-  }: { readonly repairs: boolean; readonly onStep: (step: SnapshotStep | KeepStep) => void },
-): OpenFiles {
+export function openFiles(dataDir: string, { repairs, isDiskFull, onStep }: OpenOptions): OpenFiles {
   refuseLostLog(dataDir);
   const stop = readLastStop(dataDir);
-  const log = LogStore.open(join(dataDir, 'log.db'), stop?.committed);
+  const log = LogStore.open(join(dataDir, 'log.db'), { committedAtStop: stop?.committed });
   try {
     const snapshots = SnapshotStore.open(join(dataDir, 'snapshots'), onStep);
-    const { state, aside } = openOrSetAside({ dataDir, log, snapshots, stop }, repairs && canRepair(log));
+    const directory = { dataDir, log, snapshots };
+    const { state, aside } = isDiskFull
+      ? { state: openOnFullDisk(directory), aside: null }
+      : openOrSetAside(directory, repairs && canRepair(log));
     try {
       checkLogSinceStop(dataDir, log, stop);
-      if (aside === null && state.applied.index < appliedAtStop(stop, log)) forgetLastStop(dataDir);
       if (aside === null) remember(log, state);
       removeUnusedStates(dataDir, { log, aside }, onStep);
       removeDatabase(join(dataDir, COPY_PART));
+      removeKeptWals(dataDir);
       // If the state merely fails to open, its snapshots are kept until the repair, because they may be the cluster's
       // last copy of the data.
       if (log.repairRecord.lastingDamage === null) snapshots.removeOld();
@@ -134,7 +132,17 @@ interface Directory {
   readonly dataDir: string;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
-  readonly stop: LastStop | null;
+}
+
+/** Creating or repairing a state needs free space, so every failure is reported as `full`. */
+function openOnFullDisk(directory: Directory): StateMachine {
+  const stateFile = join(directory.dataDir, stateFileName(directory.log.stateGeneration));
+  try {
+    return withIndexInMemory(stateFile, () => openChecked(directory, stateFile));
+  } catch (cause) {
+    const what = `the disk is full, and the state database cannot be used as it is (${reasonOf(cause, stateFile)})`;
+    throw new StoreError('full', `${directory.dataDir}: ${what}; free up space on this disk`, { cause });
+  }
 }
 
 function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles, 'state' | 'aside'> {
@@ -159,7 +167,7 @@ function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles,
 }
 
 function openChecked(directory: Directory, stateFile: string): StateMachine {
-  const { dataDir, log, snapshots, stop } = directory;
+  const { dataDir, log, snapshots } = directory;
   const { lastingDamage } = log.repairRecord;
   if (lastingDamage !== null) {
     const advice = 'start the node in its cluster, so that it can repair itself';
@@ -169,7 +177,7 @@ function openChecked(directory: Directory, stateFile: string): StateMachine {
     );
   }
   if (!existsSync(stateFile) && log.compacted.index > 0) restoreLostState(stateFile, log, snapshots);
-  const state = unlessStale(stateFile, appliedAtStop(stop, log), () => openState(stateFile, log, snapshots));
+  const state = unlessStale(stateFile, () => openState(stateFile, log, snapshots));
   try {
     checkTogether(dataDir, log, state);
     checkSnapshot(directory);
@@ -181,16 +189,22 @@ function openChecked(directory: Directory, stateFile: string): StateMachine {
 }
 
 /**
- * Calls `open`, unless the state's write-ahead log reverts it to before the last stop. Only some pages would be old, so
- * replaying the log would not give the right rows.
+ * Calls `open`, unless the state's write-ahead log is older than the main file. Only some pages would be old, so
+ * replaying the log would not give the right rows. A crash cannot cause this, because a checkpoint syncs the write-ahead
+ * log before it changes the main file.
  */
-function unlessStale<T>(stateFile: string, appliedAtStop: number, open: () => T): T {
-  const wal = `${stateFile}-wal`;
-  if (appliedAtStop === 0 || !statSync(wal, { throwIfNoEntry: false })?.size) return open();
+function unlessStale<T>(stateFile: string, open: () => T): T {
+  if (!hasWalHeader(stateFile)) return open();
+  const inMainFile = appliedInMainFile(stateFile);
   return withApplied(stateFile, (applied) => {
-    if (applied === null || applied.index >= appliedAtStop) return open();
-    throw staleWalError(wal);
+    if (applied === null || applied.index >= inMainFile) return open();
+    throw walCopyError(`${stateFile}-wal`, 'stale');
   });
+}
+
+/** The last applied index of a state without its write-ahead log; 0 if that is unreadable. */
+export function appliedInMainFile(stateFile: string): number {
+  return withApplied(uriOf(stateFile, 'immutable=1'), (applied) => applied?.index ?? 0);
 }
 
 /**

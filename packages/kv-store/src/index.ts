@@ -51,8 +51,9 @@ export type {
   SnapshotReceiver,
 } from './snapshots/snapshot-receiver.ts';
 export type { SnapshotFile, SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
+export type { AppliedEntries } from './state/batch-applier.ts';
 export { type StateCursor, StateDatabase, type StateSource } from './state/state-database.ts';
-export { type AppliedEntries, StateMachine } from './state/state-machine.ts';
+export { StateMachine } from './state/state-machine.ts';
 export { type HistoryChange, type HistoryEntry, type StateReader, StateView } from './state/state-view.ts';
 export { type PersistedReady, Store, type StoreOptions, type StoreStep } from './store.ts';
 export { type DirectoryReport, verifyDataDirectory } from './verify-directory.ts';

@@ -1,71 +1,99 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, linkSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import {
   createSynced,
   databasesIn,
+  type FilePermissions,
   removeDurably,
   syncDirectory,
-  syncFile,
   writeDurably,
 } from './files/durable-file.ts';
 import { DAMAGED_LOG_ADVICE, isSystemError, namingFile, StoreError } from './files/store-error.ts';
+import { blankWal, hasWalHeader } from './files/wal-files.ts';
 import type { LogStore } from './log/log-store.ts';
-import type { StateMachine } from './state/state-machine.ts';
 
 /*
- * Protects a data directory against careless copies. When SQLite closes a database, it deletes the write-ahead log
- * (WAL). A second pass of rsync would therefore keep the WAL of the first pass, whose old pages would then replace
- * newer ones. So a store that closes leaves empty WALs, which overwrite the old ones. It also records how far its
- * files had come, so that stale or missing files are noticed. A missing or unreadable record proves nothing.
+ * When SQLite closes a database, it deletes the write-ahead log (WAL). A store that closes puts a blank WAL in its
+ * place, for two reasons. A second pass of rsync would otherwise keep the WAL of the first pass, whose old pages would
+ * then replace newer ones. And the next start needs the WAL's disk blocks, if another program has filled the disk.
+ *
+ * The store also records how far its log had come, so that a stale or missing log is noticed. A missing or unreadable
+ * record proves nothing.
  */
 
 export const LAST_STOP = 'last-stop.json';
 
-/** Lower limits for all later starts. `applied` holds only for the state file of `generation`. */
+/** A second name for a WAL, which keeps its blocks allocated when SQLite deletes it. */
+const KEPT_SUFFIX = '-kept';
+
+/** Lower limits for all later starts. */
 export interface LastStop {
   readonly term: number;
   readonly committed: number;
-  readonly generation: number;
-  readonly applied: number;
 }
 
 export function readLastStop(dataDir: string): LastStop | null {
   try {
-    const { term, committed, generation, applied, sum } = JSON.parse(
-      readFileSync(join(dataDir, LAST_STOP), 'utf8'),
-    );
-    return sum === term + committed + generation + applied ? { term, committed, generation, applied } : null;
+    const { term, committed, sum } = JSON.parse(readFileSync(join(dataDir, LAST_STOP), 'utf8'));
+    return sum === term + committed ? { term, committed } : null;
   } catch {
     return null;
   }
 }
 
-/** `sum` keeps a flipped bit from stopping an intact node. */
-function encode(stop: LastStop): string {
-  return `${JSON.stringify({ ...stop, sum: stop.term + stop.committed + stop.generation + stop.applied })}\n`;
-}
-
-/** Call it after both databases are closed. `current` is null if the state is set aside. Ignores errors of the disk. */
+/**
+ * Calls `close`, which closes both databases, and then leaves the blank WALs and the record. `stateFile` is null if the
+ * state is set aside. Ignores its own errors of the disk.
+ */
 export function recordStop(
   dataDir: string,
   log: LogStore,
-  current: { readonly stateFile: string; readonly state: StateMachine } | null,
+  stateFile: string | null,
+  close: () => void,
 ): void {
-  const [logFile, committed] = [join(dataDir, 'log.db'), log.savedCommitted];
-  // A WAL remains if its checkpoint has failed, or if another process has the database open.
-  const closed = [logFile, current?.stateFile ?? ''].filter(
-    (file) => existsSync(file) && !existsSync(`${file}-wal`),
-  );
-  if (!closed.includes(logFile) || committed === null) return;
-  const applied = current?.state.applied.index ?? 0;
-  const stop = { term: log.hardState.term, committed, generation: log.stateGeneration, applied };
-  try {
+  const logFile = join(dataDir, 'log.db');
+  const files = stateFile === null ? [logFile] : [logFile, stateFile];
+  for (const file of files) unlessDiskFails(() => linkSync(`${file}-wal`, file + KEPT_SUFFIX));
+  close();
+  unlessDiskFails(() => {
+    // A WAL remains if its checkpoint has failed, or if another process has the database open.
+    const closed = files.filter((file) => existsSync(file) && !existsSync(`${file}-wal`));
     // `metadctl verify` may run as root, and the node must still be able to use these files.
     const permissions = process.getuid?.() === 0 ? { owner: statSync(logFile) } : {};
-    for (const file of closed) createSynced(`${file}-wal`, '', permissions);
-    if (current !== null) syncFile(`${current.stateFile}-wal`);
+    for (const file of closed) leaveBlankWal(file, permissions);
     syncDirectory(dataDir);
-    if (stop.committed > 0) writeDurably(join(dataDir, LAST_STOP), encode(stop), permissions);
+    const [{ term }, committed] = [log.hardState, log.savedCommitted];
+    // `sum` keeps a flipped bit from stopping an intact node.
+    if (committed)
+      writeDurably(
+        join(dataDir, LAST_STOP),
+        `${JSON.stringify({ term, committed, sum: term + committed })}\n`,
+        permissions,
+      );
+  });
+  unlessDiskFails(() => removeKeptWals(dataDir));
+}
+
+function leaveBlankWal(file: string, permissions: FilePermissions): void {
+  const [wal, kept] = [`${file}-wal`, file + KEPT_SUFFIX];
+  // Not all file systems have hard links.
+  if (existsSync(kept)) {
+    blankWal(kept);
+    // Unlike a rename, this cannot replace the WAL of a node that has started meanwhile.
+    linkSync(kept, wal);
+  } else createSynced(wal, '', permissions);
+}
+
+/** Removes the second names of WALs. Also call it at the start, because a crash during a stop can leave them. */
+export function removeKeptWals(dataDir: string): void {
+  for (const file of databasesIn(dataDir))
+    if (/^(log|state[-\d]*)\.db-kept$/.test(basename(file)))
+      namingFile(file, () => rmSync(file, { force: true }));
+}
+
+function unlessDiskFails(action: () => void): void {
+  try {
+    action();
   } catch (error) {
     if (!isSystemError(error) && !(error instanceof StoreError)) throw error;
   }
@@ -82,8 +110,9 @@ export function refuseLostLog(dataDir: string): void {
   const isCheckedLater =
     hasBytes(LAST_STOP) ||
     databasesIn(dataDir).some((file) => /state[-\d]*\.db$/.test(file) && existsSync(file));
-  const signs = isCheckedLater ? ['log.db-wal'] : ['log.db-wal', 'node-key'];
-  const remnant = hasBytes('log.db') ? undefined : signs.find(hasBytes);
+  if (hasBytes('log.db')) return;
+  const hasKey = !isCheckedLater && hasBytes('node-key');
+  const remnant = hasWalHeader(join(dataDir, 'log.db')) ? 'log.db-wal' : hasKey ? 'node-key' : undefined;
   if (remnant !== undefined)
     throw new StoreError(
       'damaged',
@@ -101,12 +130,7 @@ export function checkLogSinceStop(dataDir: string, log: LogStore, stop: LastStop
   );
 }
 
-/** The last entry that the current state file had applied at the last stop; 0 if that is unknown. */
-export function appliedAtStop(stop: LastStop | null, log: LogStore): number {
-  return stop?.generation === log.stateGeneration ? stop.applied : 0;
-}
-
-/** Call it before files that may be older than at the last stop catch up, because a crash would make them look stale. */
+/** Lets the directory start with a log that is older than at the last stop. */
 export function forgetLastStop(dataDir: string): void {
   namingFile(dataDir, () => removeDurably(join(dataDir, LAST_STOP)));
 }

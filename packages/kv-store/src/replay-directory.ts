@@ -1,8 +1,14 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Entry, logIndex, type Membership } from '@metad/raft-core';
-import Database from 'better-sqlite3';
-import { checkTogether, reasonOf, stateFileName, stateGenerations, withApplied } from './data-directory.ts';
+import {
+  appliedInMainFile,
+  checkTogether,
+  reasonOf,
+  stateFileName,
+  stateGenerations,
+  withApplied,
+} from './data-directory.ts';
 import { refuseLocked } from './files/database.ts';
 import { copyDatabase, copyPrivately, removeDatabase, removeSideFiles } from './files/durable-file.ts';
 import { damagedError, isCausedByContent, namingFile, StoreError } from './files/store-error.ts';
@@ -50,7 +56,7 @@ export function replayDirectory(
     state = openStateCopy(dataDir, stateFile, log, backups);
     const identity = log?.identity() ?? null;
     const last = log?.lastLog.index ?? -1;
-    const isShort = wal.isDamaged || last < Math.max(state.applied.index, stop?.committed ?? 0);
+    const isShort = wal.isDamaged || wal.isLost || last < Math.max(state.applied.index, stop?.committed ?? 0);
     const isReadable = log !== null && replay(log, state, log.hardState.committed);
     const committedVersion = state.version;
     return {
@@ -74,14 +80,7 @@ function openLogCopy(dataDir: string, scratch: string, hasStaleWal: boolean): Lo
   if (!existsSync(file)) return null;
   namingFile(file, () => (hasStaleWal ? copyPrivately : copyDatabase)(file, copy));
   try {
-    const db = new Database(copy);
-    try {
-      // SQLite discards the write-ahead log from its first invalid frame on, which LogStore would refuse to do.
-      namingFile(copy, () => db.exec('PRAGMA wal_checkpoint(TRUNCATE)'));
-    } finally {
-      db.close();
-    }
-    const log = LogStore.open(copy);
+    const log = LogStore.open(copy, { acceptsLoss: true });
     if (log.lastLog.index > 0) return log;
     log.close();
   } catch (error) {
@@ -92,14 +91,10 @@ function openLogCopy(dataDir: string, scratch: string, hasStaleWal: boolean): Lo
 
 /** Copies a state file, with its write-ahead log unless that is stale. Returns its last applied index, or 0. */
 function copyState(file: string, copy: string): number {
-  const readApplied = () => withApplied(copy, (applied) => applied?.index ?? 0);
   removeDatabase(copy);
-  copyPrivately(file, copy);
-  const inMainFile = readApplied();
-  removeSideFiles(copy);
-  if (!existsSync(`${file}-wal`)) return inMainFile;
-  copyPrivately(`${file}-wal`, `${copy}-wal`);
-  const withWal = readApplied();
+  copyDatabase(file, copy);
+  const inMainFile = appliedInMainFile(copy);
+  const withWal = withApplied(copy, (applied) => applied?.index ?? 0);
   if (withWal < inMainFile) removeSideFiles(copy);
   return Math.max(withWal, inMainFile);
 }

@@ -55,6 +55,12 @@ export interface StoreOptions {
    * @internal
    */
   readonly mayLoseLog?: boolean;
+  /**
+   * Whether to open the state without allocating disk space. Other processes cannot read that state file until `close`.
+   * If the state cannot be opened like this, `open` throws `full`.
+   * @internal
+   */
+  readonly isDiskFull?: boolean;
 }
 
 /** The part of a Ready (the output of one round of raft-core) that is written to the disk. */
@@ -90,11 +96,17 @@ export class Store {
   /** Opens a data directory, or creates it. Locks it until `close`. Throws a StoreError. */
   static open(
     dataDir: string,
-    { onStep = () => undefined, cacheBytes, repairs = false, mayLoseLog = false }: StoreOptions = {},
+    {
+      onStep = () => undefined,
+      cacheBytes,
+      repairs = false,
+      mayLoseLog = false,
+      isDiskFull = false,
+    }: StoreOptions = {},
   ): Store {
     createDirectory(resolve(dataDir));
     if (mayLoseLog && !existsSync(join(dataDir, 'log.db'))) forgetLastStop(dataDir);
-    return new Store(dataDir, openFiles(dataDir, { repairs, onStep }), onStep, cacheBytes);
+    return new Store(dataDir, openFiles(dataDir, { repairs, isDiskFull, onStep }), onStep, cacheBytes);
   }
 
   /** Replaced when a snapshot is installed, and when the state is set aside. */
@@ -162,6 +174,22 @@ export class Store {
    */
   setDisputed(isDisputed: boolean): void {
     if (isDisputed !== (this.log.repairRecord.isDisputed ?? false)) this.#saveDurably({ isDisputed });
+  }
+
+  /**
+   * See `RepairRecord.owesRenewal`.
+   * @internal
+   */
+  get owesRenewal(): boolean {
+    return this.log.repairRecord.owesRenewal ?? false;
+  }
+
+  /**
+   * The change is durable when this returns, unless the disk is full.
+   * @internal
+   */
+  setOwesRenewal(owesRenewal: boolean): void {
+    if (owesRenewal !== this.owesRenewal) this.#saveDurably({ owesRenewal });
   }
 
   /**
@@ -380,16 +408,17 @@ export class Store {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.snapshots.close();
-    try {
-      this.dropCopy();
-      this.#current.releaseReplaced();
-      this.state.checkpoints.disconnectWorker();
-      this.state.close();
-    } finally {
-      // Must come last, because the log has the lock on the directory.
-      this.log.close();
-    }
-    recordStop(this.#dataDir, this.log, this.damage === null ? this : null);
+    recordStop(this.#dataDir, this.log, this.damage === null ? this.stateFile : null, () => {
+      try {
+        this.dropCopy();
+        this.#current.releaseReplaced();
+        this.state.checkpoints.disconnectWorker();
+        this.state.close();
+      } finally {
+        // Must come last, because the log has the lock on the directory.
+        this.log.close();
+      }
+    });
   }
 
   #takeReceived(last: LogId): { readonly file: string; readonly last: LogId } {

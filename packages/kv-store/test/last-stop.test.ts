@@ -1,8 +1,18 @@
-import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { logIndex } from '@metad/raft-core';
+import Database from 'better-sqlite3';
 import { expect, test, vi } from 'vitest';
-import { LAST_STOP } from '../src/last-stop.ts';
+import { LAST_STOP, readLastStop } from '../src/last-stop.ts';
 import { replayDirectory } from '../src/replay-directory.ts';
 import { Store } from '../src/store.ts';
 import { verifyDataDirectory } from '../src/verify-directory.ts';
@@ -13,6 +23,7 @@ import { appendUpTo, copyOf, member } from './support/repairs.ts';
 function copiedTooEarly() {
   const directory = temporaryDirectory();
   const store = member(10, { directory });
+  store.log.flagAsInUse();
   store.state.apply(appendUpTo(store, 20));
   const copy = copyOf(directory);
   store.state.apply(appendUpTo(store, 30));
@@ -31,7 +42,7 @@ test('a second pass after the stop completes a copy', () => {
   expect(dump(openStore(copy).stateFile)).toEqual(rows);
 });
 
-test('a stop empties the write-ahead log of a state whose checkpoints a worker runs', async () => {
+test('a stop leaves a blank write-ahead log with the same disk blocks, even if a worker runs the checkpoints', async () => {
   const directory = temporaryDirectory();
   const store = member(10, { directory });
   store.startCheckpoints();
@@ -40,15 +51,19 @@ test('a stop empties the write-ahead log of a state whose checkpoints a worker r
     store.state.shortenLog();
     expect(statSync(`${store.stateFile}-wal`).size).toBe(2 * 1024 ** 2);
   }, 30_000);
+  const { ino } = statSync(`${store.stateFile}-wal`);
   store.close();
-  expect(statSync(`${store.stateFile}-wal`).size).toBe(0);
-  expect(JSON.parse(readFileSync(join(directory, LAST_STOP), 'utf8'))).toMatchObject({ applied: 11 });
+  expect(statSync(`${store.stateFile}-wal`).ino).toBe(ino);
+  expect(readFileSync(`${store.stateFile}-wal`).equals(Buffer.alloc(2 * 1024 ** 2))).toBe(true);
+  expect(readdirSync(directory).filter((name) => name.endsWith('-kept'))).toEqual([]);
+  expect(readLastStop(directory)).toMatchObject({ committed: 11 });
 });
 
 test.for([
   ['the databases and the record', /\.(db|json)$/, 'log'],
   ['only the databases', /\.db$/, 'log'],
   ['all but the write-ahead log of the state', /\.(db|json)$|^log/, 'state'],
+  ['the databases and the write-ahead log of the log', /\.db$|^log/, 'state'],
 ] as const)('a second pass of %s is refused, and both remedies recover all', ([, wanted, stale]) => {
   const { copy, rows, copyAgain } = copiedTooEarly();
   copyAgain(wanted);
@@ -58,6 +73,55 @@ test.for([
   expect(dump(replayDirectory(copy, temporaryDirectory()).stateFile)).toEqual(rows);
   copyAgain(/./);
   expect(dump(openStore(copy).stateFile)).toEqual(rows);
+});
+
+test.for<[string, (store: Store) => void]>([
+  ['its start', () => undefined],
+  ['a checkpoint', (store) => store.log.moveLog()],
+  ['a rewrite', (store) => store.log.rewrite(store.log.clearedVersion)],
+])('a copy of a running node needs log.db-wal after %s', ([, event]) => {
+  const { directory } = copiedTooEarly();
+  const store = openStore(directory);
+  store.log.flagAsInUse();
+  event(store);
+  store.state.apply(appendUpTo(store, 40));
+  const [complete, careless] = [copyOf(directory), copyOf(directory)];
+  for (const name of readdirSync(careless))
+    if (!name.endsWith('.db')) rmSync(join(careless, name), { recursive: true });
+  const refusal = 'log.db-wal is missing or empty';
+  expect(() => Store.open(careless, { repairs: true })).toThrow(refusal);
+  writeFileSync(join(careless, 'log.db-wal'), Buffer.alloc(8192));
+  expect(() => verifyDataDirectory(careless)).toThrow(refusal);
+  expect(replayDirectory(careless, temporaryDirectory())).toMatchObject({
+    isLogDamaged: true,
+    identity: store.log.identity(),
+  });
+
+  // An earlier release, or the sqlite3 shell, moves the write-ahead log into the main file before it deletes it.
+  const other = new Database(join(complete, 'log.db'));
+  other.pragma('user_version');
+  other.close();
+  expect(readdirSync(complete)).not.toContain('log.db-wal');
+  expect(openStore(complete).log.lastLog.index).toBe(40);
+});
+
+test('a crash between a checkpoint and the next write starts, and its stop needs no write-ahead log', () => {
+  const directory = temporaryDirectory();
+  const store = member(20, { directory });
+  store.log.flagAsInUse();
+  const crashed = copyOf(directory);
+  truncateSync(join(crashed, 'log.db-wal'), 32);
+  verifyDataDirectory(crashed);
+  rmSync(join(crashed, 'log.db-wal'));
+  expect(openStore(crashed).log.lastLog).toEqual(store.log.lastLog);
+});
+
+test('a start on a full disk refuses a stale write-ahead log, and changes no database', () => {
+  const { copy, copyAgain } = copiedTooEarly();
+  copyAgain(/\.db$|^log/);
+  const before = readFileSync(join(copy, 'state.db'));
+  expect(() => Store.open(copy, { isDiskFull: true })).toThrow('state.db-wal is older than the other files');
+  expect(readFileSync(join(copy, 'state.db')).equals(before)).toBe(true);
 });
 
 test('two databases that are both older than the last stop are refused', () => {

@@ -322,6 +322,6 @@ test.for([
   const before = dump(store.stateFile);
   writeSynced(store, { snapshot: receiveFrom(member(40, { entryAt }), store), entries: [], hardState: null });
   store.removeReplacedStates();
-  expect(store.lastRepair?.cause).toBe(cause);
+  expect([store.lastRepair?.cause, store.owesRenewal]).toEqual([cause, cause !== undefined]);
   expect(store.damagedFile && dump(store.damagedFile)).toEqual(cause ? before : null);
 });

@@ -1,5 +1,5 @@
 import type { Worker } from 'node:worker_threads';
-import { noteReader } from '../files/large-files.ts';
+import { noteReader } from '../files/own-readers.ts';
 import { StoreError } from '../files/store-error.ts';
 import { markHandled, startWorker } from '../files/worker.ts';
 import type { HashMessage } from './hash-worker.ts';

@@ -12,6 +12,7 @@ export type WalRow = readonly [busy: number, pages: number, copied: number];
  * and syncs both. SQLite's automatic checkpoints ignore disk errors; this class throws them.
  */
 export class Checkpoints {
+  readonly #db: Database.Database;
   readonly #status: Database.Statement<[], WalRow>;
   readonly #passive: Database.Statement<[], WalRow>;
   readonly #truncate: Database.Statement<[], WalRow>;
@@ -19,6 +20,7 @@ export class Checkpoints {
   #attemptedPages = 0;
 
   constructor(db: Database.Database) {
+    this.#db = db;
     // On macOS, a plain fsync leaves data in the drive's cache. The WAL is overwritten after a checkpoint, so a power
     // failure could then lose both copies of a page. Other systems ignore this pragma.
     setPragmas(db, 'checkpoint_fullfsync = ON');
@@ -71,6 +73,15 @@ export class Checkpoints {
   truncate(): boolean {
     const [busy = 1] = this.#truncate.get() ?? [];
     return busy === 0;
+  }
+
+  /**
+   * Shortens the WAL file to `bytes` after a complete checkpoint. Unlike `truncate`, this keeps the remaining blocks,
+   * which a full disk might not give back. SQLite applies the size limit in the write that restarts the WAL.
+   */
+  shorten(bytes: number): void {
+    const userVersion = this.#db.pragma('user_version', { simple: true });
+    setPragmas(this.#db, `journal_size_limit = ${bytes}`, `user_version = ${userVersion}`);
   }
 
   /** Call this after another connection has run a checkpoint. */

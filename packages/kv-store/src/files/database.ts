@@ -1,10 +1,14 @@
 import { accessSync, constants } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { assert } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { createPrivately } from './durable-file.ts';
 import { type Pragma, setPragmas } from './pragmas.ts';
 import { findSchemaDamage, type Schema } from './schema.ts';
 import { damagedError, namingFile, REBUILD_ADVICE, StoreError } from './store-error.ts';
+
+// better-sqlite3 reads this when the process opens its first database. See `uriOf`.
+Object.assign(process.env, { SQLITE_USE_URI: '1' });
 
 /** A kind of database file. */
 export interface FileFormat extends Schema {
@@ -91,6 +95,35 @@ export function openAgain<T>(file: string, options: ConnectionOptions, use: (db:
       throw error;
     }
   });
+}
+
+/** The name by which SQLite opens `file` with an option. See https://www.sqlite.org/uri.html. */
+export function uriOf(file: string, option: 'immutable=1' | 'vfs=unix-excl'): string {
+  return `${pathToFileURL(file).href}?${option}`;
+}
+
+/**
+ * Calls `open`, whose connections to `file` then keep the index of the write-ahead log in memory. The usual index file
+ * needs new disk blocks at every start, because SQLite truncates it. In return, other processes cannot read the
+ * database until this process has closed all its connections. Throws a StoreError.
+ */
+export function withIndexInMemory<T>(file: string, open: () => T): T {
+  let first: Database.Database | undefined;
+  let reader: Database.Database | undefined;
+  try {
+    namingFile(file, () => {
+      // The first connection decides for all connections of the process.
+      first = new Database(uriOf(file, 'vfs=unix-excl'), { fileMustExist: true, timeout: 0 });
+      first.pragma('user_version', { simple: true });
+      // If `open` refuses the files, a read-only connection must be the last to close, because it runs no checkpoint.
+      reader = new Database(file, { readonly: true });
+      reader.pragma('user_version', { simple: true });
+    });
+    return open();
+  } finally {
+    first?.close();
+    reader?.close();
+  }
 }
 
 /** Throws a StoreError `locked` if another connection has an exclusive lock on the database. Changes no file. */

@@ -1,26 +1,11 @@
 import { close, openSync, rmSync, statSync } from 'node:fs';
+import { ownReadersEnded } from './own-readers.ts';
 
 // The kernel frees a deleted file when its last handle is closed, which takes up to a second for each GiB. The consensus
 // thread must not wait for that. Neither may SQLite close the last handle in another thread, because it holds a mutex
 // meanwhile that every transaction of the process needs.
 
 const LARGE_BYTES = 16 * 1024 * 1024;
-
-/** For each database that another thread is reading, a promise that resolves when the thread has ended. */
-const readers = new Map<string, Promise<unknown>>();
-
-/** Call this for a thread that may still read `database` after it is deleted. `ended` must not reject. */
-export function noteReader(database: string, ended: Promise<unknown>): void {
-  const all = Promise.all([readers.get(database), ended]).then(() => {
-    if (readers.get(database) === all) readers.delete(database);
-  });
-  readers.set(database, all);
-}
-
-/** Whether a job of this process, such as a backup or a consistency check, is reading `database`. */
-export function hasOwnReader(database: string): boolean {
-  return readers.has(database);
-}
 
 /** Removes a file of a database, if it exists. A large file is freed in the background. */
 export function removeFile(database: string, suffix = ''): void {
@@ -29,7 +14,7 @@ export function removeFile(database: string, suffix = ''): void {
   try {
     rmSync(file, { force: true });
   } finally {
-    if (handle !== null) void Promise.resolve(readers.get(database)).then(() => close(handle));
+    if (handle !== null) void ownReadersEnded(database).then(() => close(handle));
   }
 }
 

@@ -84,6 +84,15 @@ export function unlessFull<T>(action: () => T, otherwise: T): T {
   }
 }
 
+/** Runs a transaction that can be postponed: does nothing if another connection holds the write lock. */
+export function unlessLocked(file: string, action: () => void): void {
+  try {
+    namingFile(file, action);
+  } catch (error) {
+    if (!isLocked(error)) throw error;
+  }
+}
+
 export function isFull(error: unknown): error is StoreError & { readonly code: 'full' } {
   return error instanceof StoreError && error.code === 'full';
 }
@@ -158,12 +167,18 @@ const FREE_SPACE = 'free up space on this disk';
 const CHECK_ACCESS = 'check that the user running this process can write to the directory of this file';
 const CHECK_DISK = 'check this disk: the system log has the details';
 
-/** Removing such a file is not safe, because the right write-ahead log may be missing too. */
-export function staleWalError(wal: string): StoreError {
+const WAL_FAULTS = {
+  stale: 'is older than the other files, so it is left over from an earlier copy of this directory',
+  lost: 'is missing or empty, although log.db was copied from a running or crashed node, so the newest writes are missing',
+} as const;
+
+/** Removing a stale file is not safe, because the right write-ahead log may be missing too. */
+export function walCopyError(wal: string, fault: keyof typeof WAL_FAULTS): StoreError {
   return new StoreError(
     'damaged',
-    `${wal} is older than the other files, so it is left over from an earlier copy of this directory; copy the whole directory again from its source. ` +
-      'If the source is gone, save the data with metadctl backup FILE --from_data_dir DIR',
+    `${wal} ${WAL_FAULTS[fault]}; stop the original node, and copy its whole directory again. ` +
+      'If the original is gone and the other voters have a quorum, replace this node. ' +
+      'Otherwise, save the remaining data with metadctl backup FILE --from_data_dir DIR',
   );
 }
 

@@ -1,4 +1,13 @@
-import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  writeSync,
+} from 'node:fs';
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { WalRow } from './checkpoint.ts';
@@ -38,7 +47,7 @@ export function rewriteWal(file: string, db: Database.Database): void {
  * The length of the used part of a write-ahead log. The rest of the file has stale frames from before SQLite last reset
  * the log, or is preallocated space.
  */
-function usedWalBytes(db: Database.Database): number {
+export function usedWalBytes(db: Database.Database): number {
   const [row] = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw().all();
   const pages = row?.[1] ?? 0;
   const pageBytes = Number(db.pragma('page_size', { simple: true }));
@@ -55,7 +64,40 @@ function rewrite(handle: number, bytes: number): void {
   }
 }
 
+/** Whether SQLite has begun to use the write-ahead log of a database. Until then, the file is missing or has only zeros. */
+export function hasWalHeader(database: string): boolean {
+  const wal = `${database}-wal`;
+  if (!existsSync(wal)) return false;
+  const header = Buffer.alloc(WAL_HEADER_BYTES);
+  namingFile(wal, () => {
+    const handle = openSync(wal, 'r');
+    try {
+      readSync(handle, header);
+    } finally {
+      closeSync(handle);
+    }
+  });
+  return header.some((byte) => byte !== 0);
+}
+
 const ZEROS = Buffer.alloc(CHUNK_BYTES);
+
+/** The disk space that a write-ahead log keeps, even on a full disk. It must be enough for a start and for deletions. */
+export const MIN_WAL_BYTES = 2 * 1024 * 1024;
+
+/** Durably overwrites a write-ahead log that is no longer in use with zeros, and shortens it to `MIN_WAL_BYTES`. */
+export function blankWal(file: string): void {
+  const handle = openSync(file, 'r+');
+  try {
+    const bytes = Math.min(fstatSync(handle).size, MIN_WAL_BYTES);
+    ftruncateSync(handle, bytes);
+    // A copy-on-write file system needs free space even to overwrite a file.
+    if (!writeZeros(handle, 0, bytes)) ftruncateSync(handle, 0);
+    fsyncSync(handle);
+  } finally {
+    closeSync(handle);
+  }
+}
 
 /**
  * Makes a file at least this long by appending zeros. A sync of overwritten bytes costs half as much as a sync that
@@ -68,7 +110,7 @@ export function reserveFile(file: string, bytes: number): boolean {
     try {
       const { size } = fstatSync(handle);
       if (size >= bytes) return true;
-      const hasSpace = appendZeros(handle, size, bytes);
+      const hasSpace = writeZeros(handle, size, bytes);
       if (!hasSpace) ftruncateSync(handle, size);
       return hasSpace;
     } finally {
@@ -77,7 +119,7 @@ export function reserveFile(file: string, bytes: number): boolean {
   });
 }
 
-function appendZeros(handle: number, from: number, to: number): boolean {
+function writeZeros(handle: number, from: number, to: number): boolean {
   try {
     for (let at = from; at < to; ) at += writeSync(handle, ZEROS, 0, Math.min(ZEROS.length, to - at), at);
     return true;
@@ -98,10 +140,12 @@ const INDEX_HEADER_BYTES = 1024;
  * but allocates only a part of each memory page. On a file system with smaller blocks, the next access on a full disk
  * would terminate the process with SIGBUS. Only the writer of the database may call this, and only between two writes.
  *
- * Returns a file handle. Close it after the database: closing it releases this process's locks on the index.
+ * Returns a file handle. Close it after the database: closing it releases this process's locks on the index. Returns null
+ * if there is no index file: see `withIndexInMemory`.
  */
-export function reserveWalIndex(database: string): number {
+export function reserveWalIndex(database: string): number | null {
   const file = `${database}-shm`;
+  if (!existsSync(file)) return null;
   return namingFile(file, () => {
     const handle = openSync(file, 'r+');
     const { size } = fstatSync(handle);

@@ -1,9 +1,15 @@
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { refuseLocked } from '../files/database.ts';
-import { damagedError, namingFile, staleWalError } from '../files/store-error.ts';
-import { FRAME_HEADER_BYTES, SALT_BYTES, WAL_HEADER_BYTES, WAL_SALT_OFFSET } from '../files/wal-files.ts';
-import { committedInMarkTable, marksIn } from './sync-marks.ts';
+import { damagedError, namingFile, walCopyError } from '../files/store-error.ts';
+import {
+  FRAME_HEADER_BYTES,
+  hasWalHeader,
+  SALT_BYTES,
+  WAL_HEADER_BYTES,
+  WAL_SALT_OFFSET,
+} from '../files/wal-files.ts';
+import { marksIn, readMarkTable } from './sync-marks.ts';
 
 // The format is described at https://www.sqlite.org/fileformat2.html#the_write_ahead_log.
 const HEADER_CHECKSUM_OFFSET = 24;
@@ -16,16 +22,17 @@ const FRAMES_PER_READ = 64;
 
 /**
  * Throws a StoreError if SQLite's recovery would discard frames that a sync mark proves to have been synced. An invalid
- * frame without such proof is a torn write. Also throws for a stale file (see last-stop.ts). Changes no file.
- * Call it before SQLite opens the log, because SQLite silently stops at the first invalid frame, and later overwrites or deletes the rest.
+ * frame without such proof is a torn write. Also throws if the file is stale or lost. Changes no file, and returns
+ * whether the main file has the in-use flag. Call it before SQLite opens the log, because SQLite silently stops at the
+ * first invalid frame, and later overwrites or deletes the rest.
  */
-export function checkWal(logFile: string, committedAtStop = 0): void {
+export function checkWal(logFile: string, committedAtStop = 0): boolean {
   const wal = `${logFile}-wal`;
-  const { isDamaged, isStale, intact, synced } = inspectWal(logFile, committedAtStop);
-  if (!isDamaged && !isStale) return;
+  const { isDamaged, isStale, isLost, isFlagged, intact, synced } = inspectWal(logFile, committedAtStop);
+  if (!isDamaged && !isStale && !isLost) return isFlagged;
   // The file of a running node may have changed while it was read.
   refuseLocked(logFile);
-  if (isStale) throw staleWalError(wal);
+  if (isStale || !isDamaged) throw walCopyError(wal, isStale ? 'stale' : 'lost');
   throw damagedError(
     wal,
     `${synced} frames were synced to this SQLite write-ahead log, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
@@ -41,17 +48,17 @@ export function checkWal(logFile: string, committedAtStop = 0): void {
  */
 export function inspectWal(logFile: string, committedAtStop: number) {
   const wal = `${logFile}-wal`;
-  const inMainFile = statSync(wal, { throwIfNoEntry: false })?.size ? committedInMainFile(logFile) : 0;
+  const { committed: inMainFile = 0, isFlagged = false } = readMainFile(logFile) ?? {};
   const { intact, synced, committed } = countWalFrames(wal, Math.max(committedAtStop, inMainFile));
   const isDamaged = synced > intact;
   const isStale = committed > 0 && committed < Math.max(committedAtStop, isDamaged ? 0 : inMainFile);
-  return { intact, synced, isDamaged, isStale };
+  return { intact, synced, isDamaged, isStale, isFlagged, isLost: isFlagged && !hasWalHeader(logFile) };
 }
 
-/** Returns 0 if the table `sync_mark` is not among the first pages, as in a large log that was upgraded. */
-function committedInMainFile(logFile: string): number {
+/** Returns null if the table `sync_mark` is not among the first pages, as in a large log that was upgraded. */
+function readMainFile(logFile: string): ReturnType<typeof readMarkTable> {
   const pages = Buffer.alloc(64 * PAGE_BYTES);
-  if (!existsSync(logFile)) return 0;
+  if (!existsSync(logFile)) return null;
   namingFile(logFile, () => {
     const handle = openSync(logFile, 'r');
     try {
@@ -60,10 +67,11 @@ function committedInMainFile(logFile: string): number {
       closeSync(handle);
     }
   });
-  let committed = 0;
-  for (let at = 0; at < pages.length; at += PAGE_BYTES)
-    committed = Math.max(committed, committedInMarkTable(pages.subarray(at, at + PAGE_BYTES)));
-  return committed;
+  for (let at = 0; at < pages.length; at += PAGE_BYTES) {
+    const table = readMarkTable(pages.subarray(at, at + PAGE_BYTES));
+    if (table !== null) return table;
+  }
+  return null;
 }
 
 interface FrameCounts {
@@ -111,6 +119,9 @@ function countFrames(handle: number, enough: number): FrameCounts {
     if (!isCurrent || (isIntact && committed >= enough)) continue;
     const saltBytes = frame.subarray(FRAME_SALT_OFFSET, FRAME_SALT_OFFSET + SALT_BYTES);
     const marks = marksIn(frame.subarray(FRAME_HEADER_BYTES), saltBytes);
+    // The write that restarts the file has a mark with the previous salt.
+    if (isIntact && intact === 1)
+      committed = readMarkTable(frame.subarray(FRAME_HEADER_BYTES))?.committed ?? 0;
     if (isIntact) committed = Math.max(committed, marks.committed);
     else synced = Math.max(synced, marks.frames);
   }

@@ -167,7 +167,6 @@ export interface LogStatements {
   readonly saveStateGeneration: Database.Statement<[generation: number]>;
   readonly truncate: Database.Statement<[from: number]>;
   readonly append: Database.Statement<[...EntryRow, syncMark: Buffer | null]>;
-  readonly saveSyncMark: Database.Statement<[mark: Buffer]>;
   readonly identity: Database.Statement<[], IdentityRow>;
   readonly saveIdentity: Database.Statement<[...IdentityRow]>;
   readonly peerDisks: Database.Statement<[], PeerDiskRow>;
@@ -219,7 +218,6 @@ export function prepareLogStatements(db: Database.Database): LogStatements {
     saveStateGeneration: db.prepare('UPDATE state_file SET generation = ?'),
     truncate: db.prepare('DELETE FROM entry WHERE idx >= ?'),
     append: db.prepare(`INSERT INTO entry (${columns}, sync_mark) VALUES (?, ?, ?, ?, ?, ?, ?)`),
-    saveSyncMark: db.prepare('INSERT OR REPLACE INTO sync_mark VALUES (1, ?)'),
     identity: db.prepare<[], IdentityRow>('SELECT node, instance, cluster, proposal FROM identity').raw(),
     saveIdentity: db.prepare(
       'INSERT OR REPLACE INTO identity (id, node, instance, cluster, proposal) VALUES (1, ?, ?, ?, ?)',

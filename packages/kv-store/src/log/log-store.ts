@@ -1,4 +1,3 @@
-import { statSync } from 'node:fs';
 import {
   assert,
   type Entry,
@@ -12,25 +11,17 @@ import {
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { type Version, version } from '../commands/version.ts';
-import { Checkpoints } from '../files/checkpoint.ts';
 import { checkPages, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
 import { watchDatabase } from '../files/durable-file.ts';
 import { StickyError } from '../files/sticky-error.ts';
 import { namingFile, unlessFull } from '../files/store-error.ts';
-import { reserveFile, rewriteWal } from '../files/wal-files.ts';
-import { WalSync } from '../files/wal-sync.ts';
+import { rewriteWal } from '../files/wal-files.ts';
 import { checkWal } from './check-wal.ts';
-import { LogChecksums, type SmallTable } from './log-checksums.ts';
 import { damagedLog, LogRows } from './log-rows.ts';
-import {
-  LOG_CONNECTION,
-  LOG_FORMAT,
-  type LogStatements,
-  MAX_LOG_WAL_PAGES,
-  prepareLogStatements,
-  RESERVED_WAL_BYTES,
-} from './log-schema.ts';
+import { LOG_CONNECTION, LOG_FORMAT, type LogStatements, prepareLogStatements } from './log-schema.ts';
+import { LogTransactions } from './log-transactions.ts';
+import { LogWal } from './log-wal.ts';
 import {
   checkEntries,
   checkHardState,
@@ -42,14 +33,10 @@ import {
   purgeFirst,
   readClearedVersion,
   type SnapshotSwitch,
-  tablesOf,
-  vacuumLog,
-  writeBatch,
   writePeerDisks,
 } from './log-writes.ts';
 import type { NodeIdentity, PeerDisks } from './node-identity.ts';
-import { type RepairRecord, readRepairRecord } from './repair-record.ts';
-import { SyncMarks } from './sync-marks.ts';
+import type { RepairRecord } from './repair-record.ts';
 
 export interface LogSize {
   /** Number of entries, without the compacted ones. */
@@ -80,28 +67,22 @@ export class LogStore implements LogReader {
   readonly #file: string;
   readonly #statements: LogStatements;
   readonly #rows: LogRows;
-  readonly #checksums: LogChecksums;
   readonly #size: DatabaseSize;
-  readonly #checkpoints: Checkpoints;
-  readonly #wal: WalSync;
-  readonly #marks: SyncMarks;
-  readonly #commit: Database.Transaction<(batch: LogBatch, extra: ExtraRows, committed?: LogIndex) => void>;
+  readonly #wal: LogWal;
+  readonly #transactions: LogTransactions;
   readonly #purge: Database.Transaction<(upTo: LogIndex, limits: PurgeLimits) => boolean>;
   readonly #error: StickyError;
   /** The commit index that the table `hard_state` had when the log was opened, or that `close` has written. */
   #savedCommitted: LogIndex;
   #hardState: HardState;
-  /** The last mark that `saveSyncMark` wrote. */
-  #idleMark: Buffer | null = null;
   #compacted: LogId;
   #lastLog: LogId;
   #stateGeneration: number;
-  #repairRecord: RepairRecord;
   #clearedVersion: Version | null = null;
   /** Whether there may be rows of compacted entries. */
   #mayHaveCompactedRows = true;
 
-  private constructor(file: string, db: Database.Database, wal: WalSync) {
+  private constructor(file: string, db: Database.Database, isFlagged: boolean) {
     this.#file = file;
     this.findDeletedFile = watchDatabase(file);
     this.#error = new StickyError(file);
@@ -109,21 +90,19 @@ export class LogStore implements LogReader {
     this.#statements = prepareLogStatements(db);
     this.#rows = new LogRows(file, this.#statements);
     this.#size = new DatabaseSize(file, db);
-    this.#checkpoints = new Checkpoints(db);
-    this.#wal = wal;
-    this.#marks = new SyncMarks(db, () => ({ salt: wal.readSalt(), frames: this.#checkpoints.pages }));
-    this.#repairRecord = readRepairRecord(file, db);
-    this.#checksums = new LogChecksums(file, db, () => this.#repairRecord.remembered.featureLevel);
-    this.resetTables = this.#checksums.checkAll();
-    this.#commit = db.transaction((batch, extra, committed = this.#hardState.committed) => {
-      const mark = this.#marks.create(committed);
-      const write = () => writeBatch(this.#statements, this.#lastLog, batch, extra, mark);
-      this.#checksums.around(tablesOf(batch, extra), write, extra.repairRecord?.remembered.featureLevel);
+    const shared = { error: this.#error, committed: () => this.#hardState.committed };
+    this.#wal = new LogWal(file, db, { ...shared, isFlagged });
+    this.#transactions = new LogTransactions(file, db, {
+      ...shared,
+      statements: this.#statements,
+      marks: this.#wal.marks,
+      lastLog: () => this.#lastLog,
     });
+    this.resetTables = this.#transactions.resetTables;
     this.#purge = db.transaction((upTo, limits) => purgeFirst(this.#statements, upTo, limits));
     const { hardState, compacted } = this.#rows.hardState();
     this.#savedCommitted = hardState.committed;
-    const committed = this.#marks.readCommitted(hardState.committed);
+    const committed = this.#wal.marks.readCommitted(hardState.committed);
     this.#hardState = { ...hardState, committed };
     this.#compacted = compacted;
     this.#stateGeneration = this.#rows.stateGeneration();
@@ -134,18 +113,19 @@ export class LogStore implements LogReader {
   /**
    * Opens the log, or creates it. Locks the file until `close`, or until the process ends. Syncs everything in the log
    * first: the last process may have been killed between a write and its sync, or its sync may have failed.
+   * With `acceptsLoss`, a damaged or lost write-ahead log is not refused, which is safe only for a copy.
    */
-  static open(file: string, committedAtStop = 0): LogStore {
-    checkWal(file, committedAtStop);
+  static open(file: string, { committedAtStop = 0, acceptsLoss = false } = {}): LogStore {
+    const isFlagged = !acceptsLoss && checkWal(file, committedAtStop);
     const db = openForWriting(file, LOG_FORMAT, LOG_CONNECTION);
-    const wal = new WalSync(file);
+    let log: LogStore | undefined;
     try {
-      const log = namingFile(file, () => new LogStore(file, db, wal));
+      log = namingFile(file, () => new LogStore(file, db, isFlagged));
       rewriteWal(file, db);
       log.syncNow();
       return log;
     } catch (error) {
-      wal.close();
+      if (log !== undefined) log.#wal.close();
       db.close();
       throw error;
     }
@@ -186,27 +166,21 @@ export class LogStore implements LogReader {
       // The sync mark stores the commit index, so only a new term or vote needs the page of the hard state.
       const { term, votedFor, committed } = hardState;
       const saved = term === this.#hardState.term && votedFor === this.#hardState.votedFor ? null : hardState;
-      this.#error.attempt(() => this.#commit.immediate({ ...batch, hardState: saved }, {}, committed));
+      this.#error.attempt(() => this.#transactions.commit({ ...batch, hardState: saved }, {}, committed));
     }
     this.#hardState = hardState;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? this.#lastLog;
-    const frames = batch.sync ? this.#error.run(() => this.#marks.noteAppend()) : 0;
-    if (frames >= MAX_LOG_WAL_PAGES) this.checkpointBeyond(MAX_LOG_WAL_PAGES);
+    if (batch.sync) this.#wal.noteAppend();
   }
 
   /** Syncs all batches that were appended before this call, without blocking the thread. */
   sync(): Promise<void> {
-    return this.#error.runAsync(async () => {
-      const end = this.#marks.takeEnd();
-      await this.#wal.inBackground();
-      this.#marks.synced = end;
-    });
+    return this.#wal.sync();
   }
 
   /** `sync` that blocks the thread. */
   syncNow(): void {
-    this.#error.run(() => this.#wal.now());
-    this.#marks.synced = this.#error.run(() => this.#marks.takeEnd());
+    this.#wal.syncNow();
   }
 
   /**
@@ -215,10 +189,15 @@ export class LogStore implements LogReader {
    * @internal
    */
   saveSyncMark(): void {
-    const mark = this.#marks.create(this.#hardState.committed);
-    if (this.#wal.isRunning || this.#idleMark?.equals(mark)) return;
-    const save = () => this.#statements.saveSyncMark.run(mark);
-    if (unlessFull(() => this.#error.attempt(save), null) !== null) this.#idleMark = mark;
+    this.#wal.saveSyncMark();
+  }
+
+  /**
+   * From now until `close`, log.db shows that it needs its write-ahead log, so that a copy without that file is refused.
+   * @internal
+   */
+  flagAsInUse(): void {
+    this.#wal.flagAsInUse();
   }
 
   /**
@@ -226,7 +205,7 @@ export class LogStore implements LogReader {
    * false if the disk is full: the log then grows as it is written.
    */
   reserve(): boolean {
-    const isReserved = this.#error.run(() => reserveFile(`${this.#file}-wal`, RESERVED_WAL_BYTES));
+    const isReserved = this.#wal.reserve();
     this.syncNow();
     return isReserved;
   }
@@ -253,9 +232,8 @@ export class LogStore implements LogReader {
     assert(stateGeneration > this.#stateGeneration, 'a snapshot must start a new generation');
     checkHardState(this.#hardState, hardState, true);
     checkEntries(batch.entries, last, last.index);
-    const repairRecord = { ...this.#repairRecord, ...snapshot.recordChanges };
+    const repairRecord = { ...this.repairRecord, ...snapshot.recordChanges };
     this.#commitSynced({ ...batch, hardState }, { snapshot, repairRecord, ...(identity && { identity }) });
-    this.#repairRecord = repairRecord;
     this.#hardState = hardState;
     this.#compacted = last;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? last;
@@ -273,7 +251,8 @@ export class LogStore implements LogReader {
     const to = this.logId(upTo);
     assert(to !== undefined, () => `cannot compact up to entry ${upTo}: it is not in the log`);
     const save = () => this.#statements.saveCompacted.run(to.term, to.leader, to.index);
-    if (unlessFull(() => this.#change('hard_state', save), null) === null) return this.#compacted;
+    if (unlessFull(() => this.#transactions.change('hard_state', save), null) === null)
+      return this.#compacted;
     this.#compacted = to;
     this.#mayHaveCompactedRows = true;
     return to;
@@ -298,7 +277,7 @@ export class LogStore implements LogReader {
    */
   switchState(generation: number, recordChanges: Partial<RepairRecord> = {}): boolean {
     assert(generation > this.#stateGeneration, 'each state file must start a new generation');
-    if (!this.#saveWithRecord(recordChanges, { stateGeneration: generation })) return false;
+    if (!this.#transactions.changeRecord(recordChanges, { stateGeneration: generation })) return false;
     this.syncNow();
     this.#stateGeneration = generation;
     return true;
@@ -306,7 +285,7 @@ export class LogStore implements LogReader {
 
   /** @internal */
   get repairRecord(): RepairRecord {
-    return this.#repairRecord;
+    return this.#transactions.repairRecord;
   }
 
   /**
@@ -314,7 +293,7 @@ export class LogStore implements LogReader {
    * @internal
    */
   saveRepairRecord(changes: Partial<RepairRecord>): boolean {
-    return this.#saveWithRecord(changes, {});
+    return this.#transactions.changeRecord(changes);
   }
 
   /**
@@ -332,7 +311,9 @@ export class LogStore implements LogReader {
    * @internal
    */
   saveClearedVersion(cleared: Version): void {
-    this.#change('cleared', () => this.#db.prepare('UPDATE cleared SET version = ?').run(cleared));
+    this.#transactions.change('cleared', () =>
+      this.#db.prepare('UPDATE cleared SET version = ?').run(cleared),
+    );
     this.#clearedVersion = cleared;
   }
 
@@ -342,19 +323,7 @@ export class LogStore implements LogReader {
    * @internal
    */
   rewrite(cleared: Version): boolean {
-    assert(!this.#wal.isRunning, 'the write-ahead log must not be truncated during a sync');
-    const wal = `${this.#file}-wal`;
-    const reservedBytes = this.#error.run(() => Math.min(statSync(wal).size, RESERVED_WAL_BYTES));
-    const vacuum = () => {
-      this.#error.attempt(() => vacuumLog(this.#db, this.#checkpoints));
-      this.saveClearedVersion(version(Math.max(cleared, this.clearedVersion)));
-    };
-    if (unlessFull(vacuum, null) === null) return false;
-    this.syncNow();
-    // The vacuum has truncated the write-ahead log, so this fills it with zeros again. The next write syncs them, off
-    // the thread.
-    this.#error.run(() => reserveFile(wal, reservedBytes));
-    return true;
+    return this.#wal.vacuum(() => this.saveClearedVersion(version(Math.max(cleared, this.clearedVersion))));
   }
 
   size(): LogSize {
@@ -376,13 +345,12 @@ export class LogStore implements LogReader {
    * full.
    */
   checkpointBeyond(pages: number): void {
-    if (this.#wal.isRunning) return;
-    unlessFull(() => this.#error.attempt(() => this.#checkpoints.runBeyond(pages)), undefined);
+    this.#wal.checkpointBeyond(pages);
   }
 
   /** Runs a checkpoint of SQLite's write-ahead log, unless a sync is running. Throws `full` if the file cannot grow. */
   moveLog(): void {
-    if (!this.#wal.isRunning) this.#error.attempt(() => this.#checkpoints.run());
+    this.#wal.checkpoint();
   }
 
   /** Reads the whole file. Throws a StoreError if it is damaged. */
@@ -438,7 +406,7 @@ export class LogStore implements LogReader {
 
   /** Replaces all saved peer disks. They are on disk after the next `sync`. Throws `full` with nothing changed. */
   savePeerDisks(disks: PeerDisks): void {
-    this.#change('peer_disk', () => writePeerDisks(this.#statements, disks));
+    this.#transactions.change('peer_disk', () => writePeerDisks(this.#statements, disks));
   }
 
   /** Writes the commit index that is still in memory, unless the disk is full. Releases the lock. */
@@ -456,24 +424,8 @@ export class LogStore implements LogReader {
     }
   }
 
-  #change(table: SmallTable, write: () => void): void {
-    const change = this.#db.transaction(() => {
-      this.#checksums.around([table], write);
-      this.#statements.saveSyncMark.run(this.#marks.create(this.#hardState.committed));
-    });
-    this.#error.attempt(() => change.immediate());
-  }
-
-  #saveWithRecord(changes: Partial<RepairRecord>, extra: ExtraRows): boolean {
-    const repairRecord = { ...this.#repairRecord, ...changes };
-    const save = () => this.#commit.immediate(EMPTY_BATCH, { ...extra, repairRecord });
-    if (unlessFull(() => this.#error.attempt(save), null) === null) return false;
-    this.#repairRecord = repairRecord;
-    return true;
-  }
-
   #commitSynced(batch: LogBatch, extra: ExtraRows): void {
-    this.#error.run(() => this.#commit.immediate(batch, extra));
+    this.#error.run(() => this.#transactions.commit(batch, extra));
     this.syncNow();
   }
 

@@ -84,7 +84,7 @@ export function tablesOf({ hardState }: LogBatch, extra: ExtraRows): SmallTable[
   return hardState === null ? [] : ['hard_state'];
 }
 
-/** Writes a batch that was checked against `lastLog`, or against the snapshot if there is one. */
+/** Writes a batch that was checked against `lastLog`, or against the snapshot. Its last entry gets `syncMark`. */
 export function writeBatch(
   statements: LogStatements,
   lastLog: LogId,
@@ -97,7 +97,6 @@ export function writeBatch(
   else if (first !== undefined && first.index <= lastLog.index) statements.truncate.run(first.index);
   for (const entry of entries)
     statements.append.run(...encodeEntry(entry), entry === entries.at(-1) ? syncMark : null);
-  if (first === undefined) statements.saveSyncMark.run(syncMark);
   if (hardState !== null) {
     statements.saveHardState.run(hardState.term, hardState.votedFor, hardState.committed);
   }

@@ -39,6 +39,11 @@ export interface RepairRecord {
   readonly unconfirmedCopyOf: NodeId | null;
   /** Whether this state differs from another node's state, and it is undecided which is correct. Absent means false. */
   readonly isDisputed?: boolean;
+  /**
+   * Whether clients may have wrong values from some node, and the new version that makes them read again may not be
+   * committed yet. Absent means false.
+   */
+  readonly owesRenewal?: boolean;
   readonly lastRepair: Repair | null;
   /** The generation of the state file that the last repair replaced. */
   readonly damagedGeneration: number | null;

@@ -11,12 +11,20 @@ import { SALT_BYTES } from '../files/wal-files.ts';
  * A mark begins with the WAL's salt, a random value that SQLite replaces whenever it restarts the WAL. `checkWal` finds
  * marks by searching for the salt. Clients cannot imitate a mark in a value, because they never see the salt.
  * A mark never spans two pages: it is the last column of its row, and SQLite nearly fills a row's last overflow page.
+ *
+ * The mark in the table `sync_mark` can be followed by one byte, the in-use flag. A running node sets the flag just before
+ * each checkpoint, and clears it just after. So the main file has the flag, and the WAL overrides it. Any program that
+ * closes the database, even an earlier release, copies the cleared flag into the main file before it deletes the WAL.
+ * A main file with the flag and without a WAL has therefore lost its WAL.
  */
 
 const FRAMES_OFFSET = SALT_BYTES;
 const COMMITTED_OFFSET = FRAMES_OFFSET + 4;
 const CHECKSUM_OFFSET = COMMITTED_OFFSET + 8;
 const MARK_BYTES = CHECKSUM_OFFSET + 4;
+const IN_USE_FLAG = Buffer.of(1);
+/** The bytes before the mark in the cell of the table `sync_mark`: its size, the row id and the record header. */
+const CELL_HEADER_BYTES = 5;
 
 interface WalPosition {
   readonly salt: Buffer;
@@ -28,6 +36,8 @@ export class SyncMarks {
   /** The part of the WAL that the last successful sync is known to have covered. */
   synced: WalPosition = { salt: Buffer.alloc(SALT_BYTES), frames: 0 };
   readonly #newest: Database.Statement<[], unknown>;
+  readonly #savedBytes: Database.Statement<[], unknown>;
+  readonly #save: Database.Statement<[mark: Buffer]>;
   readonly #readEnd: () => WalPosition;
   #endOfAppend: WalPosition | null = null;
 
@@ -35,6 +45,17 @@ export class SyncMarks {
     this.#readEnd = readEnd;
     const ofLastEntry = 'SELECT sync_mark FROM entry ORDER BY idx DESC LIMIT 1';
     this.#newest = db.prepare(`SELECT mark FROM sync_mark UNION ALL SELECT (${ofLastEntry})`).pluck();
+    this.#savedBytes = db.prepare('SELECT length(mark) FROM sync_mark').pluck();
+    this.#save = db.prepare('INSERT OR REPLACE INTO sync_mark VALUES (1, ?)');
+  }
+
+  /** Whether the newest row of the table has the in-use flag. */
+  get isFlagged(): boolean {
+    return this.#savedBytes.get() === MARK_BYTES + IN_USE_FLAG.length;
+  }
+
+  save(mark: Buffer, isFlagged = false): void {
+    this.#save.run(isFlagged ? Buffer.concat([mark, IN_USE_FLAG]) : mark);
   }
 
   /** Returns the number of frames in the WAL, and remembers its end, so that the next sync needs no query. */
@@ -78,14 +99,18 @@ export function marksIn(page: Buffer, salt: Buffer): { readonly frames: number; 
 }
 
 /**
- * The commit index in this page, if it is the page of the table `sync_mark`; otherwise 0. That is a table leaf with one
+ * Reads this page if it belongs to the table `sync_mark`; otherwise returns null. That page is a table leaf with one
  * cell, which is too short to be a log entry with a client's bytes.
  */
-export function committedInMarkTable(page: Buffer): number {
+export function readMarkTable(
+  page: Buffer,
+): { readonly committed: number; readonly isFlagged: boolean } | null {
+  const mark = page.subarray(page.readUInt16BE(5) + CELL_HEADER_BYTES);
   const isTable =
-    page[0] === 0x0d && page.readUInt16BE(3) === 1 && page.readUInt16BE(5) >= page.length - MARK_BYTES - 6;
-  const mark = page.subarray(-MARK_BYTES);
-  return isTable && startsWithMark(mark) ? mark.readDoubleBE(COMMITTED_OFFSET) : 0;
+    page[0] === 0x0d && page.readUInt16BE(3) === 1 && mark.length <= MARK_BYTES + IN_USE_FLAG.length;
+  return isTable && startsWithMark(mark)
+    ? { committed: mark.readDoubleBE(COMMITTED_OFFSET), isFlagged: mark.length > MARK_BYTES }
+    : null;
 }
 
 function startsWithMark(bytes: unknown): bytes is Buffer {

@@ -1,6 +1,6 @@
 import { unreachable } from '@metad/raft-core';
 import { syncFile } from '../files/durable-file.ts';
-import { noteReader } from '../files/large-files.ts';
+import { noteReader } from '../files/own-readers.ts';
 import { runInWorker } from '../files/worker.ts';
 import { buildSnapshot, type SnapshotPlan } from './build-snapshot.ts';
 import { type SnapshotManifest, verifySnapshot } from './snapshot-manifest.ts';

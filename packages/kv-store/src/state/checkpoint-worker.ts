@@ -1,7 +1,8 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { Checkpoints } from '../files/checkpoint.ts';
 import { openAgain } from '../files/database.ts';
-import { namingFile } from '../files/store-error.ts';
+import { namingFile, unlessLocked } from '../files/store-error.ts';
+import { MIN_WAL_BYTES } from '../files/wal-files.ts';
 import { runJob } from '../files/worker.ts';
 import type { CheckpointTask } from './state-checkpoints.ts';
 
@@ -14,6 +15,7 @@ const MAX_ROUNDS = 3;
 function run(task: CheckpointTask): boolean {
   return namingFile(file, () => {
     const isComplete = checkpoints.runToEnd(MAX_ROUNDS);
+    if (task === 'shorten' && isComplete) unlessLocked(file, () => checkpoints.shorten(MIN_WAL_BYTES));
     return task === 'truncate' && isComplete ? checkpoints.truncate() : isComplete;
   });
 }
@@ -26,7 +28,7 @@ function close(closed: Int32Array): void {
 
 const file: string = workerData;
 // Once open, the connection does not wait for readers, because the writer would be blocked during that wait.
-const pragmas = ['synchronous = NORMAL', 'busy_timeout = 0'] as const;
+const pragmas = ['synchronous = NORMAL', 'wal_autocheckpoint = 0', 'busy_timeout = 0'] as const;
 const [db, checkpoints] = openAgain(
   file,
   { busyTimeoutMs: 5000, pragmas },

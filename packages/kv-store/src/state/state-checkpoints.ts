@@ -2,11 +2,11 @@ import { statSync } from 'node:fs';
 import type { Worker } from 'node:worker_threads';
 import type Database from 'better-sqlite3';
 import { Checkpoints } from '../files/checkpoint.ts';
-import { hasOwnReader } from '../files/large-files.ts';
+import { hasOwnReader } from '../files/own-readers.ts';
 import { setPragmas } from '../files/pragmas.ts';
 import type { StickyError } from '../files/sticky-error.ts';
-import { isFull, StoreError, unlessFull } from '../files/store-error.ts';
-import { reserveFile } from '../files/wal-files.ts';
+import { isFull, namingFile, StoreError, unlessFull, unlessLocked } from '../files/store-error.ts';
+import { MIN_WAL_BYTES, reserveFile, usedWalBytes } from '../files/wal-files.ts';
 import { type JobResult, startWorker } from '../files/worker.ts';
 
 // A checkpoint copies the pages of SQLite's write-ahead log (WAL) into the main file, and syncs both files. The WAL has
@@ -24,8 +24,8 @@ const RESTART_WAL_PAGES = 16_000;
 /** The length from which the writer tries to restart the WAL even if it must copy many pages itself. */
 const FORCED_RESTART_WAL_PAGES = 4 * RESTART_WAL_PAGES;
 
-/** The size of the WAL file on a disk with little free space. It must be enough for deletions. */
-const LOW_DISK_WAL_BYTES = 2 * 1024 * 1024;
+/** The WAL file is this much longer than its used part, so that the node can restart after a crash on a full disk. */
+const HEADROOM_BYTES = 1024 * 1024;
 /** On a disk with little free space, a checkpoint is due when the WAL file is half full. */
 const LOW_DISK_WAL_PAGES = 250;
 
@@ -39,10 +39,10 @@ const BLOCKED_AFTER_MS = 5000;
 const MAX_CLOSE_MS = 1000;
 
 /**
- * A task for the worker: run a checkpoint, or run a complete one and then truncate the WAL file. An array tells the
- * worker to close its connection, and then to set the first element.
+ * A task for the worker: run a checkpoint, or run a complete one and then truncate or shorten the WAL file. An array
+ * tells the worker to close its connection, and then to set the first element.
  */
-export type CheckpointTask = 'checkpoint' | 'truncate' | Int32Array;
+export type CheckpointTask = 'checkpoint' | 'truncate' | 'shorten' | Int32Array;
 
 /**
  * Decides when state.db gets a checkpoint, and whether the writer or the worker runs it.
@@ -92,7 +92,7 @@ export class StateCheckpoints {
 
   /** Whether the worker may hold the write lock. */
   get isTruncating(): boolean {
-    return this.#task === 'truncate';
+    return this.#task === 'truncate' || this.#task === 'shorten';
   }
 
   get #isWorkerBusy(): boolean {
@@ -105,7 +105,7 @@ export class StateCheckpoints {
 
   /** Whether a complete checkpoint would free disk space, because the WAL could be truncated after it. */
   get isLong(): boolean {
-    return this.#checkpoints.pages * 4096 > LOW_DISK_WAL_BYTES;
+    return this.#checkpoints.pages * 4096 > MIN_WAL_BYTES;
   }
 
   /** Starts a checkpoint if one is due. Call it after each batch. If the disk is full, the pages stay in the WAL. */
@@ -119,17 +119,21 @@ export class StateCheckpoints {
   }
 
   /**
-   * Call this now and then while the disk has little free space. It keeps the WAL file at `LOW_DISK_WAL_BYTES`: a longer
+   * Call this now and then while the disk has little free space. It keeps the WAL file at `MIN_WAL_BYTES`: a longer
    * file wastes disk space, and a shorter one may be unable to grow for the next writes. Does nothing before
    * `useWorker`.
    */
   fitLowDiskSize(): void {
     if (!this.#usesWorker || this.#isWorkerBusy) return;
-    const wal = `${this.#file}-wal`;
-    const bytes = statSync(wal, { throwIfNoEntry: false })?.size ?? LOW_DISK_WAL_BYTES;
-    if (bytes > LOW_DISK_WAL_BYTES) this.#runInWorker('truncate');
+    if (this.#walBytes > MIN_WAL_BYTES) this.#runInWorker('shorten');
     else if (this.#checkpoints.waitingPages >= LOW_DISK_WAL_PAGES) this.#runInWorker('checkpoint');
-    else if (bytes < LOW_DISK_WAL_BYTES) reserveFile(wal, LOW_DISK_WAL_BYTES);
+    else this.#reserve(MIN_WAL_BYTES);
+  }
+
+  /** Call this now and then while the disk has enough free space. Does nothing before `useWorker`. */
+  reserveHeadroom(): void {
+    if (this.#usesWorker)
+      this.#reserve(namingFile(this.#file, () => usedWalBytes(this.#db)) + HEADROOM_BYTES);
   }
 
   /** Waits for an idle worker to close its connection, so that the writer's is the last one, and empties the WAL. */
@@ -143,6 +147,13 @@ export class StateCheckpoints {
   close(): void {
     clearTimeout(this.#retry);
     void this.#worker?.terminate();
+  }
+
+  /** Takes the write lock, so that the zeros cannot overwrite the frames of another connection. */
+  #reserve(bytes: number): void {
+    const wal = `${this.#file}-wal`;
+    if ((statSync(wal, { throwIfNoEntry: false })?.size ?? bytes) >= bytes) return;
+    unlessLocked(this.#file, () => this.#db.transaction(() => reserveFile(wal, bytes)).immediate());
   }
 
   #runIfDue(): void {

@@ -10,21 +10,9 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { CommandApplier, STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
+import { STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
-import type { AppliedBatch, Change } from '../apply/tables/change.ts';
-import {
-  advance,
-  checkKnownLevel,
-  type Effect,
-  encodePosition,
-  encodeProgress,
-  type Position,
-  type PositionRow,
-  SAVE_POSITION,
-  SAVE_PROGRESS,
-  UPGRADE_ADVICE,
-} from '../apply/tables/position.ts';
+import { checkKnownLevel, UPGRADE_ADVICE } from '../apply/tables/position.ts';
 import {
   dropManifest,
   STATE_CONNECTION,
@@ -33,7 +21,7 @@ import {
 } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { ERASED_SETTING } from '../commands/admin.ts';
-import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
+import type { WriteCommand, WriteResult } from '../commands/command.ts';
 import { decodeCommand, isSlowToDecode } from '../commands/command-codec.ts';
 import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
 import { type Version, version } from '../commands/version.ts';
@@ -43,20 +31,13 @@ import { syncFile, syncFileAsync, watchDatabase } from '../files/durable-file.ts
 import { StickyError } from '../files/sticky-error.ts';
 import { isFull, isLocked, namingFile } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
-import { readCommand } from './entry-command.ts';
+import { type AppliedEntries, BatchApplier } from './batch-applier.ts';
 import { LargeJobs } from './large-jobs.ts';
-import { checkSeal, DROP_SEAL, readPosition, writeSeal } from './position-seal.ts';
+import { writeSeal } from './position-seal.ts';
 import type { Preview, PreviewOptions } from './preview.ts';
 import { Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
 import { WriteLock } from './write-lock.ts';
-
-export interface AppliedEntries {
-  /** For the readers on this node. */
-  readonly batch: AppliedBatch;
-  /** One for each entry. */
-  readonly results: readonly WriteResult[];
-}
 
 /**
  * state.db: the result of all committed entries. The same entries give the same rows and the same digest on every node, so
@@ -66,13 +47,7 @@ export interface AppliedEntries {
 export class StateMachine {
   readonly #db: Database.Database;
   readonly #file: string;
-  readonly #limits: StateLimits;
-  #commands: CommandApplier;
-  readonly #savePosition: Database.Statement<PositionRow>;
-  readonly #saveProgress: Database.Statement<(number | Buffer)[]>;
-  readonly #applyAll: Database.Transaction<
-    (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
-  >;
+  readonly #batches: BatchApplier;
   readonly #settings: SettingsTable;
   /** @internal */
   readonly checkpoints: StateCheckpoints;
@@ -102,10 +77,7 @@ export class StateMachine {
   /** @internal */
   readonly writeLock: WriteLock;
   #previewer: Previewer | null = null;
-  #position: Position;
-  /** Whether the file may still have the seal from the last `close`. */
-  #isSealed: boolean;
-  /** Whether a worker may have applied an entry that `#position` does not include. */
+  /** Whether a worker may have applied an entry that the position in memory does not include. */
   #isBehindWorker = false;
   /** Starts at zero, because the writes of the last process may not be on the disk. */
   #durable: LogId = ZERO_LOG_ID;
@@ -121,22 +93,16 @@ export class StateMachine {
   private constructor(file: string, db: Database.Database, limits: StateLimits, isInWorker = false) {
     this.#file = file;
     this.findDeletedFile = watchDatabase(file);
-    this.#limits = limits;
     this.#isInWorker = isInWorker;
     this.#error = new StickyError(file);
     this.#db = db;
-    this.#commands = new CommandApplier(db, limits);
+    this.#batches = new BatchApplier(file, db, limits, () => this.beforeComparison !== null);
     this.#largeJobs = new LargeJobs(file, limits);
     this.#settings = new SettingsTable(db);
     this.checkpoints = new StateCheckpoints(file, db, this.#error);
     this.writeLock = new WriteLock(file, db, this.#largeJobs, this.checkpoints);
     this.#size = new DatabaseSize(file, db);
     this.hasOldLayout = tablesInOldLayout(db).length > 0;
-    this.#savePosition = db.prepare(SAVE_POSITION);
-    this.#saveProgress = db.prepare(SAVE_PROGRESS);
-    this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
-    this.#position = readPosition(this.#file, this.#db);
-    this.#isSealed = checkSeal(file, db, this.#position);
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
     this.#walIndexHandle = isInWorker ? null : reserveWalIndex(file);
   }
@@ -176,7 +142,7 @@ export class StateMachine {
 
   /** The last entry applied. */
   get applied(): LogId {
-    return this.#position.applied;
+    return this.#batches.position.applied;
   }
 
   /** The last applied entry that survives a power failure. The log must keep all entries after it. */
@@ -185,27 +151,27 @@ export class StateMachine {
   }
 
   get version(): Version {
-    return this.#position.version;
+    return this.#batches.position.version;
   }
 
   /** The last membership applied. */
   get membership(): StoredMembership {
-    return this.#position.membership;
+    return this.#batches.position.membership;
   }
 
   /** Determines which commands may follow, and their meaning. Equal on all nodes at the same entry. Never decreases. */
   get featureLevel(): number {
-    return this.#position.featureLevel;
+    return this.#batches.position.featureLevel;
   }
 
   /** Time of the last write, in milliseconds since 1970; 0 if there was none. It can go back: see `timeOfWrite`. */
   get time(): number {
-    return this.#position.time;
+    return this.#batches.position.time;
   }
 
   /** SHA-256 in hex. Equal on all nodes that have applied the same entries. */
   get digest(): string {
-    return this.#position.digest.toString('hex');
+    return this.#batches.position.digest.toString('hex');
   }
 
   /**
@@ -216,7 +182,7 @@ export class StateMachine {
   get bytes(): number {
     const { index } = this.applied;
     if (this.#used?.index !== index) this.#used = { index, bytes: this.#size.usedBytes };
-    return Math.max(this.#used.bytes - this.#commands.pastBytes, 0);
+    return Math.max(this.#used.bytes - this.#batches.commands.pastBytes, 0);
   }
 
   /**
@@ -245,12 +211,14 @@ export class StateMachine {
    * nothing.
    */
   hasRequest(idempotencyKey: string, now: number): boolean {
-    return this.#error.run(() => this.#commands.hasRequest(idempotencyKey, now, this.#position));
+    return this.#error.run(() =>
+      this.#batches.commands.hasRequest(idempotencyKey, now, this.#batches.position),
+    );
   }
 
   /** Returns the result of a write proposed at `now` if a request with its key was applied, and otherwise null. */
   findRepeat(write: WriteCommand, now: number): WriteResult | null {
-    return this.#error.run(() => this.#commands.findRepeat(write, now, this.#position));
+    return this.#error.run(() => this.#batches.commands.findRepeat(write, now, this.#batches.position));
   }
 
   /**
@@ -268,7 +236,9 @@ export class StateMachine {
    */
   rowsOf(command: Uint8Array): number {
     if (isSlowToDecode(command)) return Infinity;
-    return this.#error.run(() => this.#commands.rowsOf(decodeCommand(command), this.#position));
+    return this.#error.run(() =>
+      this.#batches.commands.rowsOf(decodeCommand(command), this.#batches.position),
+    );
   }
 
   /**
@@ -295,7 +265,7 @@ export class StateMachine {
   }
 
   async #applyLarge(entry: Entry): Promise<AppliedEntries> {
-    const [command, rows] = this.#error.run(() => this.#measure(entry, this.#position));
+    const [command, rows] = this.#error.run(() => this.#batches.measure(entry));
     if (command?.type === 'compareRows' && this.beforeComparison !== null) {
       await this.beforeComparison({ index: entry.index, trusted: command.trusted });
       while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
@@ -311,9 +281,8 @@ export class StateMachine {
     return await this.#error.attemptAsync(async () => {
       this.#isBehindWorker = true;
       const applied = await this.#largeJobs.run<AppliedEntries>({ entry });
-      this.#position = readPosition(this.#file, this.#db);
+      this.#batches.reload();
       this.#isBehindWorker = false;
-      this.#recount();
       this.checkpoints.runIfDue();
       return applied;
     });
@@ -328,7 +297,8 @@ export class StateMachine {
   async preview(write: WriteCommand, options: PreviewOptions = {}): Promise<Preview> {
     while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
     this.#largeJobs.throwIfClosed();
-    const isLarge = this.#error.run(() => this.#commands.rowsOf(write, this.#position)) === Infinity;
+    const isLarge =
+      this.#error.run(() => this.#batches.commands.rowsOf(write, this.#batches.position)) === Infinity;
     return isLarge
       ? await this.#largeJobs.run<Preview>({ write, options })
       : this.previewHere(write, options);
@@ -341,7 +311,7 @@ export class StateMachine {
   previewHere(write: WriteCommand, options: PreviewOptions = {}): Preview {
     return namingFile(this.#file, () => {
       this.#previewer ??= new Previewer(this.#db);
-      return this.#previewer.run(this.#commands, write, this.#position, options);
+      return this.#previewer.run(this.#batches.commands, write, this.#batches.position, options);
     });
   }
 
@@ -414,7 +384,7 @@ export class StateMachine {
     if (!this.#db.open) return () => undefined;
     this.#largeJobs.close();
     this.checkpoints.close();
-    if (this.#canSeal) writeSeal(this.#file, this.#db, this.#position);
+    if (this.#canSeal) writeSeal(this.#file, this.#db, this.#batches.position);
     this.#db.close();
     return () => this.#walIndexHandle !== null && closeSync(this.#walIndexHandle);
   }
@@ -427,65 +397,15 @@ export class StateMachine {
 
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
     assert(!this.#largeJobs.isRunning, 'cannot apply entries while a worker thread is writing');
-    const [position, result] = this.#commit(entries, stopsAtLarge);
-    this.#position = position;
-    this.#isSealed = false;
-    if (!this.#isInWorker) this.checkpoints.runIfDue();
-    return result;
-  }
-
-  #commit(entries: readonly Entry[], stopsAtLarge: boolean): [Position, AppliedEntries] {
+    let result: AppliedEntries;
     try {
-      return this.#error.attempt(() => this.#applyAll.immediate(entries, stopsAtLarge));
+      result = this.#error.attempt(() => this.#batches.apply(entries, stopsAtLarge));
     } catch (error) {
-      if (isFull(error)) this.#recount();
+      if (isFull(error)) this.#batches.reload();
       throw error;
     }
-  }
-
-  /** CommandApplier keeps in-memory totals of its rows. They are wrong after a rollback, or after a worker has written rows. */
-  #recount(): void {
-    this.#commands = new CommandApplier(this.#db, this.#limits);
-  }
-
-  #applyRows(entries: readonly Entry[], stopsAtLarge: boolean): [Position, AppliedEntries] {
-    const changes: Change[] = [];
-    const results: WriteResult[] = [];
-    let position = this.#position;
-    let rowsLeft = this.#limits.large.rows;
-    for (const entry of entries) {
-      const [measured, rows] = stopsAtLarge ? this.#measure(entry, position) : [null, 0];
-      rowsLeft -= rows;
-      if (rowsLeft < 0) break;
-      const command = measured ?? readCommand(entry, position, this.#file);
-      const effect =
-        command === null
-          ? this.#applyWithoutCommand(entry, position)
-          : this.#commands.apply(command, position);
-      changes.push(...effect.changes);
-      results.push(effect.result);
-      position = advance(position, entry, effect.updates);
-    }
-    if (this.#isSealed) this.#db.exec(DROP_SEAL);
-    if (position.membership === this.#position.membership)
-      this.#saveProgress.run(...encodeProgress(position));
-    else this.#savePosition.run(...encodePosition(position));
-    const { applied } = position;
-    return [position, { batch: { applied, version: position.version, changes }, results }];
-  }
-
-  /** Returns the entry's command, unless that is slow to decode, and its work. The work of a large entry is Infinity. */
-  #measure(entry: Entry, before: Position): [command: Command | null, rows: number] {
-    if (entry.payload.type === 'command' && isSlowToDecode(entry.payload.data)) return [null, Infinity];
-    const command = readCommand(entry, before, this.#file);
-    if (command?.type === 'compareRows' && this.beforeComparison !== null) return [command, Infinity];
-    return [command, command === null ? 0 : this.#commands.rowsOf(command, before)];
-  }
-
-  #applyWithoutCommand({ payload }: Entry, before: Position): Effect {
-    return payload.type === 'membership'
-      ? this.#commands.applyMembership(payload.membership, before)
-      : { result: { type: 'applied', version: before.version }, changes: [], updates: {} };
+    if (!this.#isInWorker) this.checkpoints.runIfDue();
+    return result;
   }
 
   /**

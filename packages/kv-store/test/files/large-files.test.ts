@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeDatabase } from '../../src/files/durable-file.ts';
-import { noteReader } from '../../src/files/large-files.ts';
+import { noteReader } from '../../src/files/own-readers.ts';
 
 function createDatabase(bytes: number): string {
   const folder = mkdtempSync(join(tmpdir(), 'large-files-'));

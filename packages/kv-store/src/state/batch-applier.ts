@@ -1,0 +1,117 @@
+import type { Entry } from '@metad/raft-core';
+import type Database from 'better-sqlite3';
+import { CommandApplier, type StateLimits } from '../apply/command-applier.ts';
+import type { AppliedBatch, Change } from '../apply/tables/change.ts';
+import {
+  advance,
+  type Effect,
+  encodePosition,
+  encodeProgress,
+  type Position,
+  type PositionRow,
+  SAVE_POSITION,
+  SAVE_PROGRESS,
+} from '../apply/tables/position.ts';
+import type { Command, WriteResult } from '../commands/command.ts';
+import { isSlowToDecode } from '../commands/command-codec.ts';
+import { readCommand } from './entry-command.ts';
+import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
+
+export interface AppliedEntries {
+  /** For the readers on this node. */
+  readonly batch: AppliedBatch;
+  /** One for each entry. */
+  readonly results: readonly WriteResult[];
+}
+
+/** Applies a batch of entries in one transaction, and tracks the position. `StateMachine` chooses the thread. */
+export class BatchApplier {
+  readonly #file: string;
+  readonly #db: Database.Database;
+  readonly #limits: StateLimits;
+  readonly #pausesAtComparison: () => boolean;
+  readonly #savePosition: Database.Statement<PositionRow>;
+  readonly #saveProgress: Database.Statement<(number | Buffer)[]>;
+  readonly #applyAll: Database.Transaction<
+    (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
+  >;
+  #commands: CommandApplier;
+  #position: Position;
+  /** Whether the file may still have the seal from the last `close`. */
+  #isSealed: boolean;
+
+  /** While `pausesAtComparison` returns true, a `compareRows` entry is treated as large. */
+  constructor(file: string, db: Database.Database, limits: StateLimits, pausesAtComparison: () => boolean) {
+    this.#file = file;
+    this.#db = db;
+    this.#limits = limits;
+    this.#pausesAtComparison = pausesAtComparison;
+    this.#commands = new CommandApplier(db, limits);
+    this.#savePosition = db.prepare(SAVE_POSITION);
+    this.#saveProgress = db.prepare(SAVE_PROGRESS);
+    this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
+    this.#position = readPosition(file, db);
+    this.#isSealed = checkSeal(file, db, this.#position);
+  }
+
+  get commands(): CommandApplier {
+    return this.#commands;
+  }
+
+  get position(): Position {
+    return this.#position;
+  }
+
+  apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
+    const [position, result] = this.#applyAll.immediate(entries, stopsAtLarge);
+    this.#position = position;
+    this.#isSealed = false;
+    return result;
+  }
+
+  /** Reads the position and the totals of the rows again. Call it after a rollback, or after a worker has written. */
+  reload(): void {
+    this.#position = readPosition(this.#file, this.#db);
+    this.#commands = new CommandApplier(this.#db, this.#limits);
+  }
+
+  /** Returns the entry's command, unless that is slow to decode, and its work. The work of a large entry is Infinity. */
+  measure(entry: Entry, before = this.#position): [command: Command | null, rows: number] {
+    if (entry.payload.type === 'command' && isSlowToDecode(entry.payload.data)) return [null, Infinity];
+    const command = readCommand(entry, before, this.#file);
+    if (command?.type === 'compareRows' && this.#pausesAtComparison()) return [command, Infinity];
+    return [command, command === null ? 0 : this.#commands.rowsOf(command, before)];
+  }
+
+  #applyRows(entries: readonly Entry[], stopsAtLarge: boolean): [Position, AppliedEntries] {
+    const changes: Change[] = [];
+    const results: WriteResult[] = [];
+    let position = this.#position;
+    let rowsLeft = this.#limits.large.rows;
+    for (const entry of entries) {
+      const [measured, rows] = stopsAtLarge ? this.measure(entry, position) : [null, 0];
+      rowsLeft -= rows;
+      if (rowsLeft < 0) break;
+      const command = measured ?? readCommand(entry, position, this.#file);
+      const effect =
+        command === null
+          ? this.#applyWithoutCommand(entry, position)
+          : this.#commands.apply(command, position);
+      changes.push(...effect.changes);
+      results.push(effect.result);
+      position = advance(position, entry, effect.updates);
+    }
+    if (this.#isSealed) this.#db.exec(DROP_SEAL);
+    if (position.membership === this.#position.membership)
+      this.#saveProgress.run(...encodeProgress(position));
+    else this.#savePosition.run(...encodePosition(position));
+    const { applied } = position;
+    return [position, { batch: { applied, version: position.version, changes }, results }];
+  }
+
+  #applyWithoutCommand({ payload }: Entry, before: Position): Effect {
+    return payload.type === 'membership'
+      ? this.#commands.applyMembership(payload.membership, before)
+      : { result: { type: 'applied', version: before.version }, changes: [], updates: {} };
+  }
+}
