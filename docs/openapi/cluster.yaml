@@ -233,7 +233,7 @@ components:
             - removed
             - noCluster
             - catchingUp
-          description: "Whether the node serves reads: caughtUp, or lastKnown if it has found no leader since its start. Any other value is the reason why it refuses them"
+          description: "Whether the node serves reads: caughtUp, or lastKnown if it has been unable to catch up since its start. Any other value is the reason why it refuses them"
         stale:
           type: boolean
           description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes

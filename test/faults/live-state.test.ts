@@ -160,7 +160,7 @@ test('a leader whose state is locked hands over, says why, and catches up afterw
 
   await waitUntil(async () => {
     const { output } = await metadctl('transfer-leader', `${locked}`, ...cluster.endpoints(other));
-    return output.includes('damaged or locked state');
+    return output.includes('has a locked state');
   }, 'a refused transfer');
 
   // The quorum needs the locked node from now on.

@@ -55,7 +55,17 @@ class History {
   }
 }
 
-const MISHAPS = ['none', 'stop', 'flip', 'noState', 'cutState', 'noLog', 'staleWal', 'gone'] as const;
+const MISHAPS = [
+  'none',
+  'stop',
+  'flip',
+  'noState',
+  'cutState',
+  'noLog',
+  'staleWal',
+  'noWal',
+  'gone',
+] as const;
 
 interface Fate {
   readonly committed?: number;
@@ -83,6 +93,7 @@ function survivor(id: number, { entries, paths }: History, fate: Fate = {}) {
     };
     writeSynced(store, { snapshot: null, entries: [entry], hardState });
     if (entry.index <= applied) store.state.apply([entry]);
+    if (entry.index === 3 && mishap === 'noWal') store.log.flagAsInUse();
     if (entry.index === 3 && mishap === 'staleWal') early = copyOf(source);
   }
   if (fate.hasSnapshot) store.takeSnapshotSync();
@@ -106,8 +117,8 @@ function survivor(id: number, { entries, paths }: History, fate: Fate = {}) {
     else truncateSync(at('state.db'), 2000);
     if (fate.compacts && !fate.hasSnapshot) readable = 0;
   }
-  if (mishap === 'noLog') {
-    rmSync(at('log.db'));
+  if (mishap === 'noLog' || mishap === 'noWal') {
+    rmSync(at(mishap === 'noLog' ? 'log.db' : 'log.db-wal'));
     readable = applied;
   }
   return { directory, readable: [...paths].flatMap(([index, path]) => (index <= readable ? path : [])) };

@@ -19,5 +19,5 @@ const kvStore = createRequire(new URL('../../packages/kv-store/package.json', im
  */
 export const Database = kvStore('better-sqlite3') as new (
   file: string,
-  options?: { readonly readonly: boolean },
+  options?: { readonly readonly: boolean; readonly timeout?: number },
 ) => Sqlite;

@@ -28,6 +28,7 @@ export interface RepairRecord {
   readonly lastingDamage: string | null;
   readonly lastRepair: { readonly time: number; readonly reason: string } | null;
   readonly unconfirmedCopyOf: NodeId | null;
+  readonly owesRenewal?: boolean;
 }
 
 /** A data directory, as its process sees it and as a power failure leaves it. */

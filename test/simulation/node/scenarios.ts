@@ -154,7 +154,7 @@ async function findDamageAfterRemoval(script: Script, { leader, follower, other 
   script.readCorruptPage(follower);
 }
 
-/** The restart erases every node's memory of the renewal, so the damaged node must still be there to report again. */
+/** The repaired node no longer reports its damage, so the other nodes must remember the renewal across the restart. */
 async function restartBeforeRenewal(script: Script, { leader, follower }: Roles): Promise<void> {
   const { node } = script.processOf(leader).parts;
   const propose = node.propose.bind(node);

@@ -85,6 +85,14 @@ export class VirtualStore implements NodeStore {
     return node === this.unconfirmedCopyOf || this.#saveDurably({ unconfirmedCopyOf: node });
   }
 
+  get owesRenewal(): boolean {
+    return this.#options.disk.record.owesRenewal ?? false;
+  }
+
+  setOwesRenewal(owesRenewal: boolean): void {
+    if (owesRenewal !== this.owesRenewal) this.#saveDurably({ owesRenewal });
+  }
+
   setDisputed(): void {
     // The simulation keeps no replaced state.
   }

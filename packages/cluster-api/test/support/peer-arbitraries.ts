@@ -172,6 +172,7 @@ export const comparisonFrames: fc.Arbitrary<ComparisonFrame> = fc.oneof(
     release: releases,
   }),
   fc.record({ type: fc.constant('repair' as const), atLeast: anyIndex, release: releases }),
+  fc.record({ type: fc.constant('renew' as const) }),
   fc.record({ type: fc.constant('repairWaits' as const), reason: fc.string({ minLength: 1 }) }),
 );
 

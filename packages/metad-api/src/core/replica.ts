@@ -105,6 +105,8 @@ export interface ReplicaStatus {
    * Describes the lack of free disk space that keeps this node from applying changes. Null or absent if there is none.
    */
   readonly lackOfRoom?: string | null;
+  /** Describes another process's lock that keeps this node from applying changes. Null or absent if there is none. */
+  readonly stateLock?: string | null;
   /** Why this node considers its state damaged, and is waiting for a repair. Null or absent if the state is intact. */
   readonly damage?: string | null;
   /** Why this running node must not serve requests. Null or absent if it may. */

@@ -1,6 +1,6 @@
 import type { ReplicaStatus } from './replica.ts';
 
-/** Whether a node serves reads. `lastKnown`: it serves the state from before its start, because it has found no leader. */
+/** Whether a node serves reads. `lastKnown`: it serves the state from before its start, because it cannot catch up. */
 export type Serving =
   | { readonly state: 'caughtUp' | 'lastKnown'; readonly reason?: undefined }
   | {

@@ -109,18 +109,18 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     scenario: 'a damaged node gets a snapshot right after a partition',
   },
   {
-    name: 'repair-before-renewal',
+    name: 'renewal-only-in-memory',
     story:
       'The leader repairs a node before it has renewed the version, and then forgets the renewal in a restart.',
-    file: 'comparisons/repair-source.ts',
-    edits: [{ from: 'await this.#options.renewal.idle();', to: '' }],
+    file: 'comparisons/renewal.ts',
+    edits: [{ from: 'store.setOwesRenewal(true);', to: '' }],
     scenario: 'all nodes restart before the version is renewed',
   },
   {
     name: 'no-renewal',
     story: 'A repair makes no new version, so guests keep the wrong values that they have read.',
     file: 'comparisons/data-checks.ts',
-    edits: [{ from: 'this.#renewal.noteDamaged(from)', to: 'null' }],
+    edits: [{ from: 'frame.atLeast)) this.#renewal.noteDamaged(from)', to: 'frame.atLeast)) null' }],
     seed: 7,
   },
   {

@@ -26,8 +26,8 @@ export interface QuorumFacts<Id> {
   /** The voters: one list, or the old and the new list during a change. */
   readonly configs: readonly (readonly Id[])[];
   readonly obstacleOf: (voter: Id) => WriteObstacle | null;
-  /** A voter with a damaged state stores entries, but cannot lead. */
-  readonly isDamaged: (voter: Id) => boolean;
+  /** A voter with a damaged or locked state stores entries, but cannot lead. */
+  readonly cannotLead: (voter: Id) => boolean;
   /** Whether `from` reports that it has no contact with `to`. */
   readonly misses: (from: Id, to: Id) => boolean;
 }
@@ -44,7 +44,7 @@ export function spareAmong<Id>(configs: readonly (readonly Id[])[], counts: (vot
  * Any survivor may have the longest log, and must then be able to win an election. So the result is that of the best
  * group of voters in which even the worst connected voter keeps a majority.
  */
-export function faultToleranceOf<Id>({ configs, obstacleOf, isDamaged, misses }: QuorumFacts<Id>): number {
+export function faultToleranceOf<Id>({ configs, obstacleOf, cannotLead, misses }: QuorumFacts<Id>): number {
   // One report alone may be from before the other voter has started.
   const areCut = (a: Id, b: Id) => misses(a, b) && misses(b, a);
   const group = [...new Set(configs.flat())].filter((voter) => obstacleOf(voter) === null);
@@ -52,7 +52,7 @@ export function faultToleranceOf<Id>({ configs, obstacleOf, isDamaged, misses }:
   while (group.length - 1 > tolerance) {
     const spares = group.map((a) => spareAmong(configs, (b) => group.includes(b) && !areCut(a, b)));
     const least = Math.min(...spares);
-    const leaders = group.filter((voter) => !isDamaged(voter)).length;
+    const leaders = group.filter((voter) => !cannotLead(voter)).length;
     tolerance = Math.max(tolerance, Math.min(least, leaders - 1));
     group.splice(spares.indexOf(least), 1);
   }

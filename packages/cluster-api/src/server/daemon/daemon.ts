@@ -92,12 +92,12 @@ export class Daemon {
     let daemon: Daemon | null = null;
     try {
       await restoreIfAsked(config, options);
-      const create = () =>
+      const create = (isDiskFull: boolean) =>
         new Daemon({
           config,
           credentials,
           ports,
-          parts: createParts({ ...options, credentials, damage }, ports),
+          parts: createParts({ ...options, credentials, damage, isDiskFull }, ports),
         });
       daemon = await new ReserveFile(config.dataDir).waitFor(create, options);
       options.onCreated?.(daemon);
@@ -131,6 +131,7 @@ export class Daemon {
     const parts = this.#parts;
     const { store, reserve, node, router, clusterApi, transport } = parts;
     const { spareBytes, reserveBytes } = reserve.space;
+    store.log.flagAsInUse();
     store.reserveLog(spareBytes - reserveBytes);
     transport.start();
     parts.dataChecks.start();
@@ -280,15 +281,24 @@ export class Daemon {
 
 /** Opens the data directory. Closes it again when a part can't be created. */
 function createParts(
-  options: DaemonOptions & { readonly credentials: ClusterCredentials; readonly damage: string | null },
+  options: DaemonOptions & {
+    readonly credentials: ClusterCredentials;
+    readonly damage: string | null;
+    readonly isDiskFull: boolean;
+  },
   { bound, http }: NodePorts,
 ): NodeParts {
-  const { config, damage } = options;
+  const { config, damage, isDiskFull, logger } = options;
   const store = Store.open(config.dataDir, {
     cacheBytes: cacheSizes(config.limits).writerBytes,
     repairs: config.autoRepair !== false,
     mayLoseLog: config.start.type === 'invited',
+    isDiskFull,
   });
+  if (isDiskFull)
+    logger.warn(
+      'starting on a full disk, so other programs, such as sqlite3, cannot read the state database until you free up space and restart this node',
+    );
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
     // With `lasting: false`, the next start tries this state again. The cause may be a bug that an upgrade fixes.

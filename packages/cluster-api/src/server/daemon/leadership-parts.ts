@@ -1,4 +1,3 @@
-import type { Store } from '@metad/kv-store';
 import type { Logger } from 'pino';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { Node } from '../node/consensus/node.ts';
@@ -27,7 +26,7 @@ interface UsedParts {
 export function createLeadershipParts(
   parts: UsedParts,
   meter: DelayMeter,
-  { config, logger, store }: { readonly config: NodeConfig; readonly logger: Logger; readonly store: Store },
+  { config, logger }: { readonly config: NodeConfig; readonly logger: Logger },
 ) {
   const { node, reserve, diskWatch, syncProbe, metrics } = parts;
   const conditions = new VoterConditions({
@@ -35,7 +34,6 @@ export function createLeadershipParts(
     transport: { linkedPeer: (peer) => parts.transport.linkedPeer(peer) },
     writableBytes: diskWatch.disks.writableBytes,
     ownDisk: () => ({ hasFullDisk: reserve.space.isShort, hasBrokenDisk: syncProbe.fault !== null }),
-    isLocked: () => store.state.writeLock.fault !== null,
   });
   const transferPolicy = new TransferPolicy({ runtime, node, conditions, logger });
   const slownessWatch = new SlownessWatch({

@@ -17,7 +17,7 @@ import { FIRST_PROTOCOL } from './wire/first-protocol.ts';
 import { type DigestMark, encodeFrame, FRAME_HEADER_BYTES, type PeerFrame } from './wire/frame.ts';
 import { frameForProtocol } from './wire/older-protocols.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
-import { FRAGMENTS_PROTOCOL } from './wire/protocol.ts';
+import { FRAGMENTS_PROTOCOL, RENEWAL_PROTOCOL } from './wire/protocol.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
@@ -136,6 +136,7 @@ export class PeerLink {
   }
 
   sendComparison(frame: ComparisonFrame): void {
+    if (frame.type === 'renew' && this.#options.protocol < RENEWAL_PROTOCOL) return;
     if (this.peer.levels.known >= COMPARISON_LEVEL) this.#sendOrDrop({ type: 'comparison', frame });
   }
 

@@ -125,7 +125,7 @@ export function toleranceAmong(members: readonly Member[], configs: readonly (re
   return faultToleranceOf({
     configs,
     obstacleOf: (id) => (memberWith(id) ?? { obstacle: 'unreachable' as const }).obstacle,
-    isDamaged: (id) => memberWith(id)?.damage !== null || memberWith(id)?.status?.state_locked === true,
+    cannotLead: (id) => memberWith(id)?.damage !== null || memberWith(id)?.status?.state_locked === true,
     misses: (from, to) => memberWith(from)?.status?.links[to] === false,
   });
 }

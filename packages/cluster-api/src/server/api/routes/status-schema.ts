@@ -193,7 +193,7 @@ const TYPED = {
   serving: z
     .enum(['caughtUp', 'lastKnown', 'quarantined', 'damaged', 'removed', 'noCluster', 'catchingUp'])
     .describe(
-      'Whether the node serves reads: caughtUp, or lastKnown if it has found no leader since its start. Any other value is the reason why it refuses them',
+      'Whether the node serves reads: caughtUp, or lastKnown if it has been unable to catch up since its start. Any other value is the reason why it refuses them',
     ),
   stale: z
     .boolean()

@@ -362,6 +362,7 @@ function replicaStatus(served: ServedNode): ReplicaStatus {
     removal,
     waitsFor,
     lackOfRoom: lackOfSpace,
+    stateLock: node.state.stateLock,
     damage,
     quarantine,
     memberHosts,

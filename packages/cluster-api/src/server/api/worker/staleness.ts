@@ -38,10 +38,11 @@ export function logStaleness(
   }, CHECK_INTERVAL_MS).unref();
 }
 
-function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): string {
+function causeOf({ isStuck, removal, lackOfRoom, stateLock, hasLeader }: ReplicaStatus): string {
   if (isStuck) return 'its consensus thread is stuck; check the disk, and restart the node';
   if (removal) return removal;
   if (lackOfRoom) return lackOfRoom;
+  if (stateLock) return stateLock;
   return hasLeader
     ? 'it has a leader, but is too slow to receive or apply committed writes; check its disk and its network'
     : 'it has no leader; check its network, and that a majority of the voters are running';

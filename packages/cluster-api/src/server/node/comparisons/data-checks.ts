@@ -24,7 +24,7 @@ export interface DataChecksOptions
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
   readonly store: RepairOptions['store'] &
     ComparisonsOptions['store'] &
-    Pick<Store, 'rememberMembership'> & {
+    Pick<Store, 'rememberMembership' | 'owesRenewal' | 'setOwesRenewal'> & {
       readonly snapshots: Pick<SnapshotStore, 'received'>;
       readonly state: { readonly wasSnapshot?: boolean };
     };
@@ -62,9 +62,8 @@ export class DataChecks {
       onCorrupt: (reason, round) => this.repair.corrupt(reason, round),
     });
     this.repair = new Repair({ ...options, peers, onRepaired: () => this.#announceRepair() });
-    const renewal = new Renewal(options);
-    this.#renewal = renewal;
-    this.#source = new RepairSource({ ...options, comparisons: this.comparisons, renewal, peers, now });
+    this.#renewal = new Renewal(options);
+    this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
     this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
     const compare = async () =>
       ((await this.comparisons.confirm())?.verdict.result ?? 'incomplete') !== 'incomplete';
@@ -77,6 +76,7 @@ export class DataChecks {
     node.onApplied((batch) => {
       store.rememberMembership();
       this.drift.applied(batch);
+      if (batch.stateFile !== undefined) this.#renewal.resume();
     });
   }
 
@@ -97,7 +97,9 @@ export class DataChecks {
     this.repair.start();
     // An operator has replaced a corrupt state by a salvaged copy. Guests may still have wrong values from the corrupt
     // state, so they need a new version.
-    if (this.#options.store.state.wasSnapshot) this.#renewal.noteDamaged(this.#options.node.id);
+    const { store } = this.#options;
+    if (store.state.wasSnapshot) store.setOwesRenewal(true);
+    this.#renewal.resume();
   }
 
   /** Resolves when no thread reads the state any more. */
@@ -114,6 +116,7 @@ export class DataChecks {
       if (this.#peers.noteRepairing(from, frame.atLeast)) this.#renewal.noteDamaged(from);
       this.#source.receive(frame, from);
     } else if (frame.type === 'repairWaits') this.repair.noteObstacle(frame.reason, from);
+    else if (frame.type === 'renew') this.#renewal.noteDamaged(from);
     else {
       if (frame.type === 'request') this.#peers.noteRepaired(from);
       this.comparisons.receive(frame, from);

@@ -1,6 +1,7 @@
-import { encodeCommand, type StateMachine } from '@metad/kv-store';
+import { encodeCommand, type StateMachine, type Store } from '@metad/kv-store';
 import { RENEWAL_LEVEL } from '@metad/kv-store/internal';
 import type { NodeId } from '@metad/raft-core';
+import type { PeerTransport } from '../../peers/transport.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 
@@ -17,7 +18,10 @@ const INVITED_PAUSE_MS = 10 * 60_000;
 
 export interface RenewalOptions {
   readonly node: Pick<Node, 'id' | 'state' | 'status' | 'propose' | 'until' | 'isStopped'>;
-  readonly store: { readonly state: Pick<StateMachine, 'featureLevel'> };
+  readonly store: Pick<Store, 'owesRenewal' | 'setOwesRenewal'> & {
+    readonly state: Pick<StateMachine, 'featureLevel'>;
+  };
+  readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
   readonly runtime: Pick<Runtime, 'after'>;
 }
 
@@ -26,7 +30,8 @@ export interface RenewalOptions {
  * changed. The guests of that node may have read wrong values under the current version. Without a new version, the
  * other nodes would tell them that nothing has changed.
  *
- * Only the leader proposes the renewal. But every node remembers the task for a while, because the leader may change.
+ * Only the leader proposes the renewal. But every node records the task on its disk for a while, because the leader
+ * may change or restart.
  */
 export class Renewal {
   readonly #options: RenewalOptions;
@@ -36,7 +41,8 @@ export class Renewal {
    */
   #pause: { readonly timer: Timer; isWanted: boolean } | null = null;
   #openTasks = 0;
-  #running: Promise<void> = Promise.resolve();
+  /** Whether the leader may not know of an open task. */
+  #tellsLeader = false;
 
   constructor(options: RenewalOptions) {
     this.#options = options;
@@ -45,18 +51,26 @@ export class Renewal {
   noteDamaged(peer: NodeId): void {
     const { node, store } = this.#options;
     if (store.state.featureLevel < RENEWAL_LEVEL) return;
+    store.setOwesRenewal(true);
     if (node.status().membership.membership.nodes.get(peer)?.invitation === undefined) this.#addTask();
     else if (this.#pause === null) this.#addTaskAndPause();
     else this.#pause.isWanted = true;
   }
 
-  /** Resolves when no renewal is in progress. It does not wait for a renewal that is postponed for an invited learner. */
-  idle(): Promise<void> {
-    return this.#running;
+  /** Takes up a task that only the store knows of: one from before a restart, or from the replacement of a state. */
+  resume(): void {
+    const { store } = this.#options;
+    if (!store.owesRenewal || this.#isPending || store.state.featureLevel < RENEWAL_LEVEL) return;
+    this.#tellsLeader = true;
+    this.#addTask();
   }
 
   stop(): void {
     this.#pause?.timer.cancel();
+  }
+
+  get #isPending(): boolean {
+    return this.#openTasks > 0 || this.#pause?.isWanted === true;
   }
 
   #addTaskAndPause(): void {
@@ -70,23 +84,30 @@ export class Renewal {
 
   #addTask(): void {
     this.#openTasks += 1;
-    if (this.#openTasks === 1) this.#running = this.#run();
+    if (this.#openTasks === 1) void this.#run();
   }
 
   async #run(): Promise<void> {
-    while (this.#openTasks > 0 && !this.#options.node.isStopped) {
+    const { node, store } = this.#options;
+    while (this.#openTasks > 0 && !node.isStopped) {
       const tasks = this.#openTasks;
       if (await this.#attempt()) this.#openTasks -= tasks;
     }
+    this.#tellsLeader = false;
+    if (!node.isStopped && !this.#isPending) store.setOwesRenewal(false);
   }
 
   /** Resolves to whether this node or another one has renewed the version. */
   async #attempt(): Promise<boolean> {
-    const { node } = this.#options;
+    const { node, transport } = this.#options;
     const { leader } = node.state;
     const hasChanged = (ticks: number) => node.until(() => node.state.leader !== leader, ticks);
-    if (leader !== node.id) return !(await hasChanged(LEADER_TICKS)) && leader !== null;
-    if ((await node.propose(encodeCommand({ type: 'renewVersion' }))).type === 'done') return true;
+    if (leader === node.id) {
+      if ((await node.propose(encodeCommand({ type: 'renewVersion' }))).type === 'done') return true;
+    } else if (leader !== null && transport.linkedPeer(leader) !== null) {
+      if (this.#tellsLeader) transport.sendComparison(leader, { type: 'renew' });
+      return !(await hasChanged(LEADER_TICKS));
+    }
     await hasChanged(2);
     return false;
   }

@@ -5,7 +5,6 @@ import type { Node } from '../consensus/node.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { type Comparisons, DISPUTE_ADVICE } from './comparisons.ts';
 import type { ComparisonPeers } from './peers.ts';
-import type { Renewal } from './renewal.ts';
 import type { Round } from './round.ts';
 
 /**
@@ -26,7 +25,6 @@ export interface RepairSourceOptions {
   readonly node: Pick<Node, 'id' | 'state'>;
   readonly store: { readonly state: Pick<StateMachine, 'applied' | 'membership'> };
   readonly comparisons: Pick<Comparisons, 'confirm' | 'decided' | 'last'>;
-  readonly renewal: Pick<Renewal, 'idle'>;
   readonly peers: Pick<ComparisonPeers, 'send'>;
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
   readonly now: () => number;
@@ -35,7 +33,7 @@ export interface RepairSourceOptions {
 type Request = Extract<ComparisonFrame, { type: 'repair' }>;
 
 interface Attempt {
-  /** When the attempt ended. Infinite while the attempt waits for the renewal or its consistency check. */
+  /** When the attempt ended. Infinite while the attempt waits for its consistency check. */
   readonly at: number;
   readonly pauseMs: number;
   readonly round: Round | null;
@@ -80,9 +78,6 @@ export class RepairSource {
   }
 
   async #attempt(request: Request, to: NodeId): Promise<Round | null> {
-    // A repaired node stops reporting its damage. If this leader then restarted before it had committed the renewal, no
-    // node would propose the renewal again.
-    await this.#options.renewal.idle();
     const round = this.#recentlyConfirmed() ?? (await this.#options.comparisons.confirm());
     this.#answer(request, to, round);
     return round;

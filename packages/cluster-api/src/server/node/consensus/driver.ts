@@ -101,16 +101,14 @@ export class Driver {
       this.#outgoing.send(this.#options.raft.takeMessagesDuringSync());
   }
 
-  /** Why the next step waits for free space on the disk, or for the state's write lock. null: nothing waits. */
+  /** Why the next step waits for free space on the disk. null: nothing waits. */
   get lackOfSpace(): string | null {
-    return (
-      (this.#blocked ?? this.#blockedLarge)?.reason ?? this.#options.store.state.writeLock?.fault ?? null
-    );
+    return (this.#blocked ?? this.#blockedLarge)?.reason ?? null;
   }
 
-  /** Whether another process keeps this node from applying entries. */
-  get isLockedOut(): boolean {
-    return Boolean(this.#options.store.state.writeLock?.fault);
+  /** Why entries wait for the state's write lock, which another process holds. null: they do not. */
+  get stateLock(): string | null {
+    return this.#options.store.state.writeLock?.fault ?? null;
   }
 
   /** Retries the steps that found the disk full. */

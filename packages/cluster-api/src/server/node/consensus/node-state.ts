@@ -22,7 +22,8 @@ export interface NodeState {
    */
   readonly caughtUp: boolean;
   /**
-   * Whether this node serves the state that it had when it stopped, because it has found no leader since its start.
+   * Whether this node serves the state that it had when it stopped, because it has found no leader since its start,
+   * or cannot store the leader's entries.
    * Machines must be able to boot without a quorum. The setting `last_state_after` says how long the node looks for a
    * leader first.
    */
@@ -36,8 +37,10 @@ export interface NodeState {
   readonly refusal: string | null;
   /** Why this empty node has no cluster yet, and what to do. null: it has a cluster, or waits to be added. */
   readonly waitsFor: string | null;
-  /** Why this node cannot store the leader's entries: its disk is full, or its state is locked. null: it can. */
+  /** Why this node cannot store the leader's entries on its full disk. null: it can. */
   readonly lackOfSpace: string | null;
+  /** Describes the write lock by which another process keeps this node from applying entries. null: there is none. */
+  readonly stateLock: string | null;
   /** Why this node has set its state aside. It votes and appends, but serves nothing until it is repaired. */
   readonly damage: string | null;
   /** Why this node takes no part in the cluster any more. null: it takes part. */
@@ -63,7 +66,7 @@ export class StateTracker {
   readonly #listeners = new Set<StateListener>();
   readonly #removal = new Removal();
   #current: NodeState;
-  /** Ticks without a leader, while this node has not caught up. */
+  /** Ticks without a leader or without the ability to store writes, while this node has not caught up. */
   #leaderlessTicks = 0;
   /**
    * The cluster's last refusal of this invited learner. A stale voter may still admit a removed learner, so only a read
@@ -88,6 +91,7 @@ export class StateTracker {
       refusal: null,
       waitsFor: null,
       lackOfSpace: null,
+      stateLock: null,
       damage: null,
       quarantine: null,
     };
@@ -121,20 +125,31 @@ export class StateTracker {
     const { lastStateTicks, hasState } = this.#options;
     const { caughtUp, leader, damage, isRemoved } = this.#current;
     if (caughtUp || damage !== null || isRemoved || this.#refusal !== null) return;
-    this.#leaderlessTicks = leader === null ? this.#leaderlessTicks + 1 : 0;
+    this.#leaderlessTicks =
+      leader === null || obstacleOf(this.#current) !== null ? this.#leaderlessTicks + 1 : 0;
     const isTooLong = lastStateTicks > 0 && this.#leaderlessTicks === lastStateTicks;
     if (isTooLong && hasState()) this.#change({ showsLastState: true });
   }
 
   /** Called after each turn of the loop. */
-  update(position: RaftPlace, lackOfSpace: string | null): void {
+  update(position: RaftPlace, lackOfSpace: string | null, stateLock: string | null = null): void {
     const { role, term, leader } = position;
     const refusal = leader === null ? this.#refusal : null;
     const isRemoved = refusal !== null || this.#removal.isRemoved(position);
     const caughtUp = this.#current.caughtUp && !isRemoved;
     const showsLastState = this.#current.showsLastState && !isRemoved;
     if (isRemoved && !this.#current.isRemoved && refusal === null) this.#noteRemoval();
-    this.#change({ role, term, leader, isRemoved, refusal, lackOfSpace, caughtUp, showsLastState });
+    this.#change({
+      role,
+      term,
+      leader,
+      isRemoved,
+      refusal,
+      lackOfSpace,
+      stateLock,
+      caughtUp,
+      showsLastState,
+    });
   }
 
   /** See {@link Removal.learn}. */
@@ -186,7 +201,7 @@ export class StateTracker {
 
   #log(next: NodeState, last: NodeState): void {
     const { role, term, leader, caughtUp } = next;
-    const level = next.lackOfSpace !== null && last.lackOfSpace === null ? 'warn' : 'info';
+    const level = obstacleOf(next) !== null && obstacleOf(last) === null ? 'warn' : 'info';
     this.#options.logger[level]({ role, term, leader, caughtUp }, describeChange(last, next));
   }
 
@@ -206,6 +221,11 @@ export class StateTracker {
   }
 }
 
+/** Why this node falls behind, whether or not it has a leader. */
+function obstacleOf({ lackOfSpace, stateLock }: NodeState): string | null {
+  return lackOfSpace ?? stateLock;
+}
+
 function changesAny(state: NodeState, change: Partial<NodeState>): boolean {
   for (const key in change) if (state[key as keyof NodeState] !== change[key as keyof NodeState]) return true;
   return false;
@@ -219,9 +239,9 @@ function describeChange(last: NodeState, next: NodeState): string {
       ? 'the state database of this node is intact again'
       : 'this node has a damaged state database and serves nothing until it is repaired';
   if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node now belongs to a cluster';
-  if (next.lackOfSpace !== null && last.lackOfSpace === null)
-    return `this node cannot store new writes and falls behind: ${next.lackOfSpace}`;
-  if (next.lackOfSpace === null && last.lackOfSpace !== null)
+  if (obstacleOf(next) !== null && obstacleOf(last) === null)
+    return `this node cannot store new writes and falls behind: ${obstacleOf(next)}`;
+  if (obstacleOf(next) === null && obstacleOf(last) !== null)
     return 'this node can store writes again, and is catching up';
   if (next.refusal !== null && next.refusal !== last.refusal)
     return 'the cluster refused this learner as a member, so the learner serves no data until it is admitted';
@@ -230,7 +250,7 @@ function describeChange(last: NodeState, next: NodeState): string {
   if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;
   if (last.caughtUp !== next.caughtUp) return 'caught up: serving reads';
   if (servingOf(next).state === 'lastKnown' && servingOf(last).state !== 'lastKnown')
-    return 'no leader found since this node started; serving its last known data, which may be stale';
+    return 'this node has been unable to catch up since it started; serving its last known data, which may be stale';
   return `${next.role} in term ${next.term}`;
 }
 

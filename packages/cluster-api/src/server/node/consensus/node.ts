@@ -182,7 +182,8 @@ export class Node {
    * entry waits for free space on the disk.
    */
   get defersTimeouts(): boolean {
-    return !this.isStopped && this.#driver.isApplyingLarge && this.#driver.lackOfSpace === null;
+    const { isApplyingLarge, lackOfSpace, stateLock } = this.#driver;
+    return !this.isStopped && isApplyingLarge && (lackOfSpace ?? stateLock) === null;
   }
 
   /** A batch that says "anything may have changed", so that every long poll and stream reads again. */
@@ -463,16 +464,14 @@ export class Node {
     const position = this.#raft.place();
     if (this.#peers.follow(position)) for (const listener of this.#membershipListeners) listener();
     // A leader that cannot apply entries would stop all writes.
-    const stalls = this.#driver.isLockedOut && voters(position.membership.membership).size > 1;
+    const stalls = this.#driver.stateLock !== null && voters(position.membership.membership).size > 1;
     if (!this.#storage.isSuspended) this.#raft.declineLeadership(stalls);
     if (this.state.damage !== null && !this.#storage.isSuspended) this.#state.setDamage(null);
     // A suspended node may lead to pass on its entries. Report it as a follower without a leader. Otherwise the other
     // parts would do a leader's work with the empty placeholder that has replaced the state.
     const handsOver = this.#storage.isSuspended && position.role === 'leader';
-    this.#state.update(
-      handsOver ? { ...position, role: 'follower', leader: null } : position,
-      this.#driver.lackOfSpace,
-    );
+    const place: typeof position = handsOver ? { ...position, role: 'follower', leader: null } : position;
+    this.#state.update(place, this.#driver.lackOfSpace, this.#driver.stateLock);
     if (this.#watches.size > 0) this.#watches.check(this.#raft.status(), this.#tick);
   }
 

@@ -77,7 +77,7 @@ function nodeGauges({ node, store, conditions, config }: SampleSources): Reading
     ],
     [
       'metad_shows_last_state',
-      '1 on a node that has found no leader since its start and serves its local, possibly stale data, else 0.',
+      '1 on a node that has been unable to catch up since its start and serves its local, possibly stale data, else 0.',
       servingOf(node.state).state === 'lastKnown',
     ],
     ['metad_raft_voters', 'Members that vote.', voters],

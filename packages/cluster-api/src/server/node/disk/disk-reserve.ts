@@ -83,10 +83,11 @@ export class DiskReserve {
     return this.#file.spendOnLater(action);
   }
 
-  /** Enlarges the reserve file if it is too small, and checks the disk. */
+  /** Enlarges the reserve file and the state's write-ahead log if they are too small, and checks the disk. */
   maintain(): DiskSpace {
     const { log, state } = this.#options.store;
-    const { freeBytes, reserveBytes } = this.check();
+    const { freeBytes, reserveBytes, isTight } = this.check();
+    if (!isTight) state.checkpoints?.reserveHeadroom();
     const outsideFile = freeBytes - this.#file.bytes;
     // The database files grow by this much when their write-ahead logs are next checkpointed.
     const owed = log.room.owedBytes + state.room.owedBytes;

@@ -22,8 +22,8 @@ const MAX_GROWTH_BYTES = 1024 * KIB;
 /** How much of the file is released when a write first finds the disk full. Each retry doubles the amount. */
 const FIRST_RELEASED_BYTES = 256 * KIB;
 /**
- * Free space that SQLite needs to open a database. It maps a file into memory, and on a full disk the process would
- * crash.
+ * Free space that SQLite needs to open a database in the usual way. It maps a file into memory, and on a full disk the
+ * process would crash.
  */
 const START_BYTES = 1024 * KIB;
 /** Time between two attempts to start. */
@@ -80,14 +80,17 @@ export class ReserveFile {
   }
 
   /**
-   * Like `spendOn`, for the start of the node. If the reserve does not suffice, it waits for free space until `signal`
-   * is aborted. It also waits while another process holds the state's write lock.
+   * Like `spendOn`, for the start of the node, and tells `action` whether it must do without free space. If `action`
+   * still finds the disk full, or the state locked, this retries until `signal` is aborted.
    */
-  async waitFor<T>(action: () => T, { logger, signal }: { logger: Logger; signal: AbortSignal }): Promise<T> {
+  async waitFor<T>(
+    action: (isDiskFull: boolean) => T,
+    { logger, signal }: { logger: Logger; signal: AbortSignal },
+  ): Promise<T> {
     for (let isLogged = false; ; isLogged = true) {
       try {
-        this.#freeSpaceForStart();
-        return this.spendOn(action);
+        const isDiskFull = !this.#freeSpaceForStart();
+        return this.spendOn(() => action(isDiskFull));
       } catch (error) {
         if (!(error instanceof StoreError) || !(error.code === 'full' || error.code === 'busy')) throw error;
         noteStartObstacle(error.code);
@@ -110,21 +113,13 @@ export class ReserveFile {
     return true;
   }
 
-  /** Frees the space that a start needs. Throws a StoreError `full` if that is not possible. */
-  #freeSpaceForStart(): void {
+  /** Returns whether it has succeeded. If root has filled the disk, released blocks go to the share reserved for root. */
+  #freeSpaceForStart(): boolean {
     const isFree = () => {
       const { bavail, bsize } = statfsSync(this.#dataDir);
       return bavail * bsize >= START_BYTES;
     };
-    if (!existsSync(this.#dataDir) || isFree()) return;
-    this.give(START_BYTES);
-    if (isFree()) return;
-    const { bfree, bavail } = statfsSync(this.#dataDir);
-    const ofRoot =
-      bfree > bavail
-        ? '. The blocks that are reserved for root do not count, so check the column Avail of df'
-        : '';
-    throw new StoreError('full', `${this.#dataDir}: the disk is full; free up space on it${ofRoot}`);
+    return !existsSync(this.#dataDir) || isFree() || (this.give(START_BYTES) && isFree());
   }
 
   /** Writes random bytes: a file system that compresses would store zeros in almost no space. */

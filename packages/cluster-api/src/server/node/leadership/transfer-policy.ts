@@ -8,7 +8,7 @@ import type { VoterConditions } from './voter-conditions.ts';
 export interface TransferPolicyOptions {
   readonly runtime: Pick<Runtime, 'now'>;
   readonly node: Pick<Node, 'id' | 'state' | 'status' | 'transferLeadership'>;
-  readonly conditions: Pick<VoterConditions, 'obstacleOf' | 'isDamaged' | 'misses'>;
+  readonly conditions: Pick<VoterConditions, 'obstacleOf' | 'stateFault' | 'misses'>;
   readonly logger: Logger;
 }
 
@@ -182,8 +182,8 @@ export class TransferPolicy {
   #findObjection(voter: NodeId, status: RaftStatus): Objection | null {
     const { conditions, runtime } = this.#options;
     const obstacle = conditions.obstacleOf(voter, status);
-    if (conditions.isDamaged(voter))
-      return { cause: 'unable', text: `node ${voter} has a damaged or locked state` };
+    const fault = conditions.stateFault(voter);
+    if (fault !== null) return { cause: 'unable', text: `node ${voter} has a ${fault} state` };
     // If the leader's disk is full too, the target is no worse.
     if (
       obstacle !== null &&

@@ -15,8 +15,6 @@ export interface VoterConditionsOptions {
   /** See `MemberDisks.writableBytes`. */
   readonly writableBytes: ReadonlyMap<NodeId, number>;
   readonly ownDisk: () => Pick<Condition, 'hasFullDisk' | 'hasBrokenDisk'>;
-  /** Whether another process holds the write lock of this node's state. Default: none does. */
-  readonly isLocked?: () => boolean;
 }
 
 /** A voter keeps up with the log if it has the entries that the leader had this many checks ago. */
@@ -58,7 +56,8 @@ export class VoterConditions {
       .sort((a, b) => isInvited(a) - isInvited(b));
     return {
       ...this.#options.ownDisk(),
-      isDamaged: this.isDamaged(status.id),
+      isDamaged: this.#options.node.state.damage !== null,
+      isLocked: this.#options.node.state.stateLock !== null,
       missed: missed.slice(0, MAX_MISSED_MEMBERS),
       faultTolerance: status.role === 'leader' ? this.faultTolerance(status) : null,
     };
@@ -102,17 +101,18 @@ export class VoterConditions {
     const own = faultToleranceOf({
       configs: status.membership.membership.configs,
       obstacleOf: (voter) => this.obstacleOf(voter, status),
-      isDamaged: (voter) => this.isDamaged(voter),
+      cannotLead: (voter) => this.stateFault(voter) !== null,
       misses: (from, to) => this.misses(from, to),
     });
     return Math.max(0, Math.min(own, this.#reported.get(status.leader)?.faultTolerance ?? own));
   }
 
-  /** Whether a voter stores entries but cannot lead, because its state is damaged or locked. */
-  isDamaged(voter: NodeId): boolean {
-    const { node, isLocked } = this.#options;
-    if (voter !== node.id) return this.#reported.get(voter)?.isDamaged === true;
-    return node.state.damage !== null || isLocked?.() === true;
+  /** Returns what keeps a voter from leading although it stores entries, or null. */
+  stateFault(voter: NodeId): 'damaged' | 'locked' | null {
+    const { id, state } = this.#options.node;
+    const reported = this.#reported.get(voter);
+    if (voter === id ? state.damage : reported?.isDamaged) return 'damaged';
+    return (voter === id ? state.stateLock : reported?.isLocked) ? 'locked' : null;
   }
 
   /** Whether `from`, which is this node or a voter, is known to have no contact with the member `to`. */

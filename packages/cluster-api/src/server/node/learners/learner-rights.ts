@@ -164,7 +164,8 @@ export class LearnerRights implements LinkHandlers {
   comparison(frame: ComparisonFrame): void {
     if (frame.type === 'request')
       this.#options.comparison({ ...frame, isUrgent: false, trusted: null }, this.#learner);
-    if (frame.type === 'report' || frame.type === 'repair') this.#options.comparison(frame, this.#learner);
+    if (frame.type === 'report' || frame.type === 'repair' || frame.type === 'renew')
+      this.#options.comparison(frame, this.#learner);
   }
 
   // Digests, clock readings and disk reports decide about quarantine, the cluster's time and the refusal of writes. An

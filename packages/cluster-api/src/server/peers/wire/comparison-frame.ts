@@ -39,13 +39,16 @@ export type ComparisonFrame =
    */
   | { readonly type: 'repair'; readonly atLeast: LogIndex; readonly release: string }
   /** Why the leader sends no state for a repair yet. */
-  | { readonly type: 'repairWaits'; readonly reason: string };
+  | { readonly type: 'repairWaits'; readonly reason: string }
+  /** Asks the leader for a new version: see `Renewal`. Only peers with `RENEWAL_PROTOCOL` get it. */
+  | { readonly type: 'renew' };
 
 const REQUEST = 0;
 const PREPARE = 1;
 const REPORT = 2;
 const REPAIR = 3;
 const REPAIR_WAITS = 4;
+const RENEW = 5;
 
 /** Encoded as `[kind, …fields]`. */
 export function writeComparisonFrame(frame: ComparisonFrame): unknown[] {
@@ -60,6 +63,8 @@ export function writeComparisonFrame(frame: ComparisonFrame): unknown[] {
       return [REPAIR, frame.atLeast, frame.release];
     case 'repairWaits':
       return [REPAIR_WAITS, frame.reason];
+    case 'renew':
+      return [RENEW];
     default:
       return unreachable(frame);
   }
@@ -84,6 +89,7 @@ export function readComparisonFrame(reader: WireReader): ComparisonFrame {
     return { type: 'report', index: index(), hash: text(HASH), copyOf: node(), release: text(RELEASE) };
   if (kind === REPAIR && fields === 3) return { type: 'repair', atLeast: index(), release: text(RELEASE) };
   if (kind === REPAIR_WAITS && fields === 2) return { type: 'repairWaits', reason: text(REASON) };
+  if (kind === RENEW && fields === 1) return { type: 'renew' };
   throw new WireError(`unknown comparison frame ${kind} of ${fields} fields`);
 }
 

@@ -25,6 +25,9 @@ export const ORDERED_CHANGES_PROTOCOL = 5;
 /** The first version in which a speed report has the voter's condition. */
 export const CONDITIONS_PROTOCOL = 5;
 
+/** The first protocol in which a node can ask the leader for a new version. */
+export const RENEWAL_PROTOCOL = 5;
+
 /**
  * The versions that this release supports. To introduce a new one: raise PEER_PROTOCOL_VERSION, keep `oldest` as it
  * is for one release, and encode frames in the version of their link, on which the handshake agrees, as in

@@ -19,6 +19,8 @@ export interface Condition {
   readonly hasFullDisk: boolean;
   readonly hasBrokenDisk: boolean;
   readonly isDamaged: boolean;
+  /** Whether another process holds the write lock of the voter's state. */
+  readonly isLocked: boolean;
   /** The members with which the voter has no contact, up to `MAX_MISSED_MEMBERS`. Invited learners come last. */
   readonly missed: readonly NodeId[];
   /** Null unless the voter is the leader. */
@@ -49,8 +51,8 @@ export function writeSpeedReport({
 }: SpeedReport): unknown[] {
   const fields = [delays.disk, delays.network, delays.process, isSlow, canLead, priority, isRateLimited];
   if (condition === undefined) return fields;
-  const { hasFullDisk, hasBrokenDisk, isDamaged, missed, faultTolerance } = condition;
-  return [...fields, [hasFullDisk, hasBrokenDisk, isDamaged, missed, faultTolerance]];
+  const { hasFullDisk, hasBrokenDisk, isDamaged, isLocked, missed, faultTolerance } = condition;
+  return [...fields, [hasFullDisk, hasBrokenDisk, isDamaged, isLocked, missed, faultTolerance]];
 }
 
 export function readSpeedReport(reader: WireReader): SpeedReport {
@@ -68,11 +70,12 @@ export function readSpeedReport(reader: WireReader): SpeedReport {
 }
 
 function readCondition(reader: WireReader): Condition {
-  reader.tuple(5);
+  reader.tuple(6);
   const condition = {
     hasFullDisk: reader.boolean(),
     hasBrokenDisk: reader.boolean(),
     isDamaged: reader.boolean(),
+    isLocked: reader.boolean(),
     missed: readList(reader, () => readNodeId(reader)),
     faultTolerance: reader.skipNil() ? null : reader.integer(),
   };

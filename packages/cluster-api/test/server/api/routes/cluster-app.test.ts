@@ -66,6 +66,7 @@ function app(clusterToken: string | null = null) {
         refusal: null,
         waitsFor: null,
         lackOfSpace: null,
+        stateLock: null,
         damage,
         quarantine,
       },

@@ -84,6 +84,7 @@ beforeEach(async () => {
         refusal: null,
         waitsFor: null,
         lackOfSpace: null,
+        stateLock: null,
         damage: null,
         quarantine: null,
       },

@@ -9,21 +9,26 @@ const MINUTE = 60_000;
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-function leaderAt(featureLevel: number) {
+/** Node 1, which follows `leader`. Passing the `store` of an earlier node simulates a restart. */
+function nodeAt(featureLevel: number, { leader = 1, store = { owesRenewal: false } } = {}) {
   const propose = vi.fn(async () => ({ type: 'done' }));
   const nodes = new Map([[INVITED, { invitation: 'abc' }]]);
   const node = {
     id: 1,
-    state: { leader: 1 },
+    state: { leader },
     status: () => ({ membership: { membership: { nodes } } }),
     propose,
+    until: () => new Promise((resolve) => setTimeout(resolve, 1000, false)),
   };
-  const options = { runtime: SYSTEM_RUNTIME, node, store: { state: { featureLevel } } };
-  return { renewal: new Renewal(options as unknown as RenewalOptions), propose };
+  const transport = { sendComparison: vi.fn(), linkedPeer: () => ({}) };
+  const setOwesRenewal = (owesRenewal: boolean) => Object.assign(store, { owesRenewal });
+  Object.assign(store, { state: { featureLevel }, setOwesRenewal });
+  const options = { runtime: SYSTEM_RUNTIME, node, store, transport };
+  return { renewal: new Renewal(options as unknown as RenewalOptions), propose, store, transport };
 }
 
 test('claims of invited learners are put off, but not lost, and delay no voter', async () => {
-  const { renewal, propose } = leaderAt(7);
+  const { renewal, propose } = nodeAt(7);
   for (let claim = 0; claim < 5; claim += 1) renewal.noteDamaged(INVITED);
   await vi.advanceTimersByTimeAsync(9 * MINUTE);
   expect(propose).toHaveBeenCalledTimes(1);
@@ -34,7 +39,31 @@ test('claims of invited learners are put off, but not lost, and delay no voter',
 });
 
 test('below level 7 nothing is proposed', () => {
-  const { renewal, propose } = leaderAt(6);
+  const { renewal, propose } = nodeAt(6);
   renewal.noteDamaged(VOTER);
   expect(propose).not.toHaveBeenCalled();
+});
+
+test('a postponed renewal survives a restart, and happens once', async () => {
+  const { renewal, store } = nodeAt(7);
+  for (const _ of ['renewed', 'postponed']) renewal.noteDamaged(INVITED);
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  renewal.stop();
+  for (const renewals of [1, 0]) {
+    const restarted = nodeAt(7, { store });
+    restarted.renewal.resume();
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(restarted.propose).toHaveBeenCalledTimes(renewals);
+  }
+});
+
+test('a follower tells the leader only of a renewal that the leader may not know of', async () => {
+  const { renewal, store, transport } = nodeAt(7, { leader: 4, store: { owesRenewal: true } });
+  renewal.resume();
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  expect(store.owesRenewal).toBe(false);
+  renewal.noteDamaged(VOTER);
+  expect(store.owesRenewal).toBe(true);
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  expect(transport.sendComparison.mock.calls).toEqual([[4, { type: 'renew' }]]);
 });

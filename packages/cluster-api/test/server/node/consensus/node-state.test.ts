@@ -46,6 +46,23 @@ test('a node that was added again is a member', () => {
   expect(removal.isRemoved(position(at(7))), 'it knows a later membership').toBe(false);
 });
 
+test.for([
+  [null, null, false],
+  ['a full disk', null, true],
+  [null, 'a lock', true],
+] as const)('a follower that is held up by %s or %s serves its last state: %s', ([space, lock, shows]) => {
+  const tracker = new StateTracker({
+    initial: { role: 'follower', term: term(1), leader: null },
+    readBarrier: () => new Promise(() => undefined),
+    lastStateTicks: 1,
+    hasState: () => true,
+    logger: pino({ level: 'silent' }),
+  });
+  tracker.update({ ...position(at(5), 1), role: 'follower', term: term(1) } as RaftPlace, space, lock);
+  tracker.tick();
+  expect(tracker.current).toMatchObject({ lackOfSpace: space, stateLock: lock, showsLastState: shows });
+});
+
 test('only a read barrier that began after it ends a refusal, not a leader that may be stale', async () => {
   const barriers: (() => void)[] = [];
   const tracker = new StateTracker({

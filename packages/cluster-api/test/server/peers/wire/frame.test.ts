@@ -378,6 +378,7 @@ test("a voter's condition is sent only from protocol 5 on, and lists a limited n
         hasFullDisk: true,
         hasBrokenDisk: false,
         isDamaged: true,
+        isLocked: false,
         missed: Array(missed).fill(7),
         faultTolerance: null,
       },

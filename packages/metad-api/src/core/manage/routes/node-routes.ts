@@ -118,13 +118,14 @@ export const HEALTH = createRoute({
 /** Returns the reasons why the node is not ready. The list is empty if the node is ready. */
 function reasonsAgainst(replica: Replica): string[] {
   const status = replica.status();
-  const { hasLeader, isStopping, isStuck, lackOfRoom } = status;
+  const { hasLeader, isStopping, isStuck } = status;
+  const obstacle = status.lackOfRoom ?? status.stateLock;
   const serving = servingOf(status);
   return [
     ...(isStopping ? ['this node is stopping'] : []),
     ...(isStuck ? ['the consensus thread is stuck'] : []),
     ...(serving.state === 'unavailable' && serving.detail ? [serving.detail] : []),
-    ...(lackOfRoom ? [`this node is falling behind: ${lackOfRoom}`] : []),
+    ...(obstacle ? [`this node is falling behind: ${obstacle}`] : []),
     ...(hasLeader ? [] : ['no leader is known']),
     ...(serving.state === 'caughtUp' ? [] : ['this node has not caught up']),
   ];
