@@ -92,7 +92,7 @@ describe('an ordinary user on an ext4 that root has filled', skipFor(whyNoPowerL
     fill();
     cluster.launch(1, '--last_state_after', '1s');
     await waitUntil(
-      async () => (await cluster.manage(1, 'GET', '/v1/data/kept')).text.includes('yes'),
+      async () => (await cluster.manage(1, 'GET', '/v1/data/kept?consistency=local')).text.includes('yes'),
       'a read',
     );
     expect(cluster.process(1).log).toContain('serving its last known data');
