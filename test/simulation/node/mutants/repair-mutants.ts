@@ -45,7 +45,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
       'A node says nothing about a comparison that it has skipped. The next one waits for it, and so does a snapshot.',
     file: 'comparisons/comparisons.ts',
     edits: [{ from: 'this.#reportIfMissed();', to: '' }],
-    seed: 372,
+    seed: 187,
   },
   {
     name: 'repair-bypasses-log',
