@@ -13,7 +13,7 @@ import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { LINUX_ONLY } from '../../../../test/skips.ts';
 import { removeDatabase } from '../../src/files/durable-file.ts';
-import { noteReader } from '../../src/files/large-files.ts';
+import { noteReader } from '../../src/files/own-readers.ts';
 
 function createDatabase(bytes: number): string {
   const folder = mkdtempSync(join(tmpdir(), 'large-files-'));
