@@ -6,7 +6,7 @@ import { SPARE_VLANS, uuidOf, type Vm, type World } from './world.ts';
 export const EXCEPTIONS = {
   noHost: 'A VM that has no host record yet is not covered after it is started again or migrates',
   sameMac:
-    "A manually registered host record is still served to any VM that has the record's MAC address in the record's network",
+    "A manually registered host record is still served to any VM that has the record's MAC address in the record's network, unless that network has since passed to another tenant",
 };
 
 const MAX_REMEDIES = 4;
@@ -20,9 +20,8 @@ export function* checkReads({ site, outcome }: World, used: Set<string>): Iterab
     const registered = site.registered[nic];
     const isForeign = tenant !== vm.tenant;
     if (registered?.host === host && vm.host !== host) {
-      const hasKeptNetwork = site.networks[nic.replace(/.*@/, '')]?.tenant === registered.tenant;
-      if (isForeign && hasKeptNetwork) used.add('sameMac');
-      else if (isForeign) yield `reads a host that was left behind: ${name}`;
+      if (isForeign && registered.hasNetworkPassed) yield `reads a host that was left behind: ${name}`;
+      else if (isForeign) used.add('sameMac');
       continue;
     }
     if (isForeign && vm.host === undefined && vm.hasNewTaps) {

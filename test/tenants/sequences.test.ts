@@ -33,6 +33,12 @@ const STARTS: Record<string, (world: World) => Promise<unknown>> = {
     await world.register(world.start('red', [10]), 'static');
     world.start('red', [20]);
   },
+  'a registered VM whose network has passed to another tenant': async (world) => {
+    await world.assign('static', 10, GATEWAYS);
+    await world.register(world.start('red', [10]), 'static');
+    await world.settle();
+    await world.setTenant('static', 'blue');
+  },
   'an enrolled VM on a VLAN that only one hypervisor has had, for two tenants': async (world) => {
     await world.assign('red', 10, ['hv1']);
     await world.assign('blue', 10, ['hv1']);

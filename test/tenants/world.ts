@@ -43,8 +43,8 @@ interface Site {
   networks: Record<string, { tenant: string; enrolls: boolean }>;
   /** A VLAN keeps its network after a withdrawal. */
   vlans: Record<number, { network: string; gateways: Gateway[] }>;
-  /** By NIC. */
-  registered: Record<string, { host: string; tenant: string }>;
+  /** By NIC. `hasNetworkPassed` stays set if the network returns to the host's tenant. */
+  registered: Record<string, { host: string; tenant: string; hasNetworkPassed?: boolean }>;
   /** The last number that a VM, a MAC address or a tap has received. */
   count: number;
 }
@@ -117,6 +117,8 @@ export class World {
   async setTenant(network: string, tenant: string): Promise<void> {
     await this.write(['PATCH', `/v1/networks/${network}`, { tenant, enroll: [tenant] }]);
     this.site.networks[network] = { tenant, enrolls: true };
+    for (const [nic, host] of Object.entries(this.site.registered))
+      if (nic.endsWith(`@${network}`) && tenant !== host.tenant) host.hasNetworkPassed = true;
   }
 
   async assign(network: string, vlan: number, gateways: readonly Gateway[]): Promise<void> {
