@@ -40,6 +40,7 @@ func (g *gateway) report() {
 			vm := relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud}
 			vm.Key, vm.Proof, vm.Tags = nic.VMKey, nic.Proof, strings.Join(nic.SplitTags(), ",")
 			vm.Drive, vm.Home, vm.OtherMACs = string(nic.Drive), nic.Home, strings.Join(facts[nic.VMKey].OtherMACs, ",")
+			vm.Mark = nic.Mark
 			condition.VMs = append(condition.VMs, vm)
 		} else {
 			unserved := relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason}

@@ -143,6 +143,9 @@ func (g *gateway) sync() error {
 	}
 	guardErr := g.guard.sync(g.topology.Exempt(g.config.Networks, g.config.ManagedBridges))
 	g.followAssignment()
+	for index, open := range g.ports.open {
+		g.discovery.KeepMark(index, open.Last().Mark)
+	}
 	nics := g.discovery.Find(g.topology, time.Now())
 	g.deferUnguarded(nics)
 	saveErr := g.discovery.Save(g.topology)

@@ -52,16 +52,17 @@ func newPorts(wires *datapath.Wires, nodes *relay.Relay, log *slog.Logger) *port
 // serve opens and closes ports to match the list. Any change of a NIC, except of its tags or fingerprint, gives it a new wire, and ends its
 // requests.
 func (p *ports) serve(nics []discovery.NIC) error {
-	wanted := make(map[discovery.NIC]bool, len(nics))
+	wanted, ofVMs := make(map[discovery.NIC]relay.Facts, len(nics)), factsOf(nics)
 	for _, nic := range nics {
-		wanted[withoutFacts(nic)] = true
+		facts := ofVMs[nic.VMKey]
+		facts.Mark = nic.Mark
+		wanted[withoutFacts(nic)] = facts
 	}
-	facts := factsOf(nics)
 	for _, open := range p.open {
-		if !wanted[withoutFacts(open.nic)] {
-			p.close(open)
+		if facts, isWanted := wanted[withoutFacts(open.nic)]; isWanted {
+			open.SetFacts(facts)
 		} else {
-			open.SetFacts(facts[open.nic.VMKey])
+			p.close(open)
 		}
 	}
 	failures := map[int]openFailure{}
@@ -71,7 +72,7 @@ func (p *ports) serve(nics []discovery.NIC) error {
 		}
 		failure := p.failures[nic.Index]
 		if time.Since(failure.at) >= reopenDelay {
-			failure = openFailure{p.add(nic, facts[nic.VMKey]), time.Now()}
+			failure = openFailure{p.add(nic, wanted[withoutFacts(nic)]), time.Now()}
 		}
 		if failure.err != nil {
 			failures[nic.Index] = failure
@@ -84,11 +85,11 @@ func (p *ports) serve(nics []discovery.NIC) error {
 }
 
 func withoutFacts(nic discovery.NIC) discovery.NIC {
-	nic.Tags, nic.Proof, nic.Drive, nic.Home = "", "", "", ""
+	nic.Tags, nic.Proof, nic.Drive, nic.Home, nic.Mark = "", "", "", "", ""
 	return nic
 }
 
-// factsOf returns the facts of each VM, by its VMKey.
+// factsOf returns the facts of each VM, by its VMKey. They have no mark, because each NIC has its own.
 func factsOf(nics []discovery.NIC) map[string]relay.Facts {
 	facts := map[string]relay.Facts{}
 	for _, nic := range nics {

@@ -18,7 +18,7 @@ func TestOnlyTheNICsOfOneVMBelongTogether(t *testing.T) {
 		nic("proxmox/100", "c", "web;db", discovery.Served), nic("proxmox/100", "d", "web;db", discovery.Unserved),
 		nic("", "attached", "", discovery.Served),
 	})
-	if got := fmt.Sprint(facts); got != "map[proxmox/100:{[a@lan c@lan] [web db]  [d] } proxmox/101:{[b@lan] []  [] }]" {
+	if got := fmt.Sprint(facts); got != "map[proxmox/100:{[a@lan c@lan] [web db]  [d]  } proxmox/101:{[b@lan] []  []  }]" {
 		t.Fatalf("got %s", got)
 	}
 }

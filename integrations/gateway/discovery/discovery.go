@@ -56,6 +56,8 @@ type NIC struct {
 	NewNetwork string `json:"newNetwork,omitempty"`
 	// Home is the network that the VM was in before another of its taps got a network. It is empty if there is no such tap.
 	Home string `json:"-"`
+	// Mark is a text in which the nodes have recorded the VM's tenant, so that they still know it after a restore.
+	Mark string `json:"-"`
 	// Source is libvirt, proxmox or attach.
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
@@ -201,6 +203,7 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		nics = append(nics, nic)
 	}
 	d.pins.setHomes(nics)
+	d.pins.setMarks(nics)
 	d.holders = d.holders.markDuplicates(nics, hang != nil)
 	return append(nics, withoutTap...)
 }

@@ -25,6 +25,8 @@ type pin struct {
 	Attachment string `json:"attachment,omitempty"`
 	// IsLate is true if the tap had no network while another tap of its VM was already pinned.
 	IsLate bool `json:"late,omitempty"`
+	// See NIC.Mark.
+	Mark string `json:"mark,omitempty"`
 }
 
 // pins has the index of the tap as its key.
@@ -60,7 +62,7 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 		delete(p, nic.Index)
 	}
 	if first := cmp.Or(nic.Network, place.FirstNetwork); p[nic.Index].Network == "" && first != "" && nic.State == Served {
-		p[nic.Index] = pin{first, attachment, p[nic.Index].IsLate}
+		p[nic.Index] = pin{Network: first, Attachment: attachment, IsLate: p[nic.Index].IsLate}
 	}
 	nic.PinnedNetwork = p[nic.Index].Network
 	switch {
@@ -89,6 +91,27 @@ func (p pins) setHomes(nics []NIC) {
 	}
 	for i, nic := range nics {
 		nics[i].Home = homes[nic.VMKey]
+	}
+}
+
+// setMarks gives each NIC the mark of its tap, or else that of another tap of its VM.
+func (p pins) setMarks(nics []NIC) {
+	marks := map[string]string{}
+	for _, nic := range nics {
+		if nic.VMKey != "" {
+			marks[nic.VMKey] = cmp.Or(marks[nic.VMKey], p[nic.Index].Mark)
+		}
+	}
+	for i, nic := range nics {
+		nics[i].Mark = cmp.Or(p[nic.Index].Mark, marks[nic.VMKey])
+	}
+}
+
+// KeepMark stores the mark of a served tap, unless it is empty. It takes effect at the next Find.
+func (d *Discovery) KeepMark(index int, mark string) {
+	if one, isPinned := d.pins[index]; isPinned && mark != "" && mark != one.Mark {
+		one.Mark, d.pins = mark, maps.Clone(d.pins)
+		d.pins[index] = one
 	}
 }
 

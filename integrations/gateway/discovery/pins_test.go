@@ -108,3 +108,30 @@ func TestAVMHasAHomeOnceALateTapGetsANetwork(t *testing.T) {
 		t.Errorf("got the home %q", got)
 	}
 }
+
+func TestAMarkLastsAsLongAsItsTapAndCoversTheOtherTapsOfItsVM(t *testing.T) {
+	m := newMachine(t)
+	const second, third = "02:54:00:00:00:13", "02:54:00:00:00:14"
+	m.domain("web", os.Getpid(), bridged(mac, "vnet0"), bridged(second, "vnet1"))
+	m.domain("db", os.Getpid(), bridged(third, "vnet2"))
+	links := taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan), tap(12, "vnet2", lan))
+	expectMarks := func(want string) {
+		t.Helper()
+		m.expect(links, "web", "web", "db")
+		m.restart()
+		nics := m.discovery.Find(topology.New(append(links, topology.Link{Index: lan, Name: "br0", Kind: "bridge"})), m.now)
+		if got := nics[0].Mark + "," + nics[1].Mark + "," + nics[2].Mark; got != want {
+			t.Errorf("got the marks %q, want %q", got, want)
+		}
+	}
+	expectMarks(",,")
+	m.discovery.KeepMark(11, "a")
+	expectMarks("a,a,")
+	m.discovery.KeepMark(10, "b")
+	m.discovery.KeepMark(11, "")
+	expectMarks("b,a,")
+	m.discovery.Repin(11, "lan")
+	expectMarks("b,b,")
+	links[0].Index = 9
+	expectMarks(",,")
+}

@@ -17,7 +17,11 @@ const (
 	proofHeader = gatewayPrefix + "Proof"
 	macsHeader  = gatewayPrefix + "Macs"
 	homeHeader  = gatewayPrefix + "Home"
+	markHeader  = gatewayPrefix + "Mark"
 )
+
+// A node refuses a report with a longer mark.
+const maxMarkBytes = 1400
 
 var profileName = regexp.MustCompile(`^[a-zA-Z\d][\w.-]{0,62}$`)
 
@@ -31,7 +35,7 @@ type Facts struct {
 	// The MAC addresses of the VM's NICs that are not served. One of them may be registered for a host.
 	OtherMACs []string
 	// See discovery.NIC.
-	Home string
+	Home, Mark string
 }
 
 // SetFacts replaces the facts for later requests.
@@ -39,15 +43,15 @@ func (p *Port) SetFacts(facts Facts) {
 	p.facts.Store(&facts)
 }
 
-// setFacts adds the facts to a request of `nic`, and returns how many bytes they take.
-func (r *request) setFacts(nic NIC, facts *Facts) (size int) {
-	for header, values := range map[string][]string{
-		nicsHeader:  mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.WithSegment() }), url.PathEscape),
-		proofHeader: {facts.Proof},
-		macsHeader:  facts.OtherMACs,
-		homeHeader:  {facts.Home},
-		tagsHeader:  slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) }),
-	} {
+// setFacts adds the facts to a request of `nic`, and returns how many bytes they take. Most are needed only for boot files.
+func (r *request) setFacts(nic NIC, facts *Facts, isBoot bool) (size int) {
+	headers := map[string][]string{homeHeader: {facts.Home}, markHeader: {facts.Mark}}
+	if isBoot {
+		headers[nicsHeader] = mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.WithSegment() }), url.PathEscape)
+		headers[tagsHeader] = slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) })
+		headers[proofHeader], headers[macsHeader] = []string{facts.Proof}, facts.OtherMACs
+	}
+	for header, values := range headers {
 		if text := strings.Join(firstN(values, maxFacts), ","); text != "" {
 			r.header.Set(header, text)
 			size += len(text)
@@ -60,6 +64,14 @@ func (r *request) setFacts(nic NIC, facts *Facts) (size int) {
 func (r *response) reason() string {
 	text, _ := url.PathUnescape(r.Header.Get(reasonHeader))
 	return printable(text)
+}
+
+// mark returns the NIC's new mark, or "". An untrusted node could use a false mark to make all other nodes refuse the VM.
+func (r *response) mark() string {
+	if mark := r.Header.Get(markHeader); r.source.isTrusted && len(mark) <= maxMarkBytes {
+		return mark
+	}
+	return ""
 }
 
 // couldNotEnroll tells whether the node was temporarily unable to enroll the VM, for example during an election.

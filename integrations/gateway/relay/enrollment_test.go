@@ -50,6 +50,29 @@ func TestFactsCountTowardsTheHeadOfTheGuest(t *testing.T) {
 	g.send(get("/self", "Pad: "+strings.Repeat("x", 11<<10))).expect(200, "")
 }
 
+func TestEveryRequestCarriesTheHomeAndTheMark(t *testing.T) {
+	n, g := oneNode(t)
+	g.SetFacts(Facts{Home: "red", Mark: "7:cmVk"})
+	g.send(get("/self", markHeader+": forged")).expect(200, "")
+	equal(t, lastHeader(n, homeHeader)+" "+lastHeader(n, markHeader), "red 7:cmVk")
+}
+
+func TestOnlyATrustedNodeReplacesAMark(t *testing.T) {
+	a, _, r := twoNodes(t)
+	g := openGuest(t, r, web)
+	markAfter := func(isTrusted bool, headers ...string) string {
+		g.sees(nodeState{health: current, isTrusted: isTrusted}, nodeState{health: down})
+		a.onGuest(confirmed(404, "none", headers...))
+		equal(t, g.send(get("/self")).expect(404, "none").Header.Get(markHeader), "")
+		return g.Last().Mark
+	}
+	equal(t, markAfter(true, markHeader, "first"), "first")
+	equal(t, markAfter(true), "first")
+	equal(t, markAfter(false, markHeader, "untrusted"), "first")
+	equal(t, markAfter(true, markHeader, strings.Repeat("x", maxMarkBytes+1)), "first")
+	equal(t, markAfter(true, markHeader, "second"), "second")
+}
+
 func TestANodeThatCannotEnrollIsLeftForTheNext(t *testing.T) {
 	nodes := startNodes(t, "learner", "voter")
 	nodes[0].onGuest(noQuorum)

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -54,6 +55,8 @@ type Answer struct {
 	Problem string
 	// Why the VM was not enrolled, according to the last response from a node. Empty if that response gave no reason.
 	Reason string
+	// The last mark that a node has given the NIC; see discovery.NIC.
+	Mark string
 }
 
 // Open starts a port that attributes every connection on the listeners to this NIC. The port takes ownership of the listeners.
@@ -198,7 +201,7 @@ func (p *Port) refuse(w http.ResponseWriter, incoming *http.Request, r refusal) 
 func (p *Port) noteResponse(r *response) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host(), Reason: r.reason()}
+	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host(), Reason: r.reason(), Mark: cmp.Or(r.mark(), p.last.Mark)}
 }
 
 func (p *Port) noteRenewal() {
@@ -213,7 +216,7 @@ func (p *Port) noteRefusal(r refusal) {
 		problem = r.detail
 	}
 	p.mutex.Lock()
-	p.last = Answer{Time: now, Status: r.status, Host: p.last.Host, Problem: problem, Reason: p.last.Reason}
+	p.last = Answer{Time: now, Status: r.status, Host: p.last.Host, Problem: problem, Reason: p.last.Reason, Mark: p.last.Mark}
 	logs := now.Sub(p.loggedAt) >= logInterval
 	if logs {
 		p.loggedAt = now

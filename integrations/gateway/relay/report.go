@@ -40,7 +40,7 @@ type Condition struct {
 type VM struct {
 	NIC
 	// See discovery.NIC. Tags are separated by commas.
-	Key, Proof, Tags, Drive, Home string
+	Key, Proof, Tags, Drive, Home, Mark string
 	// See Facts. They are separated by commas.
 	OtherMACs string
 	// If false, the following fields are unknown.
@@ -120,7 +120,7 @@ func (vm VM) row() object {
 			row["tags"] = vm.Tags
 		}
 	}
-	for member, text := range map[string]string{"segment": vm.Segment, "drive": vm.Drive, "home": vm.Home} {
+	for member, text := range map[string]string{"segment": vm.Segment, "drive": vm.Drive, "home": vm.Home, "mark": vm.Mark} {
 		if text != "" {
 			row[member] = text
 		}

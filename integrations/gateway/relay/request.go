@@ -118,11 +118,8 @@ func readRequest(incoming *http.Request, nic NIC, facts *Facts) (*request, *refu
 	if _, isForwarded := incoming.Header["X-Forwarded-For"]; isForwarded {
 		r.header.Set(forwardedHeader, "1")
 	}
-	headBytes, headers := len(target), 0
 	// The facts count towards the guest's limit. If they were cut to fit, a guest could choose which of them a node sees.
-	if bootSource(incoming) != "" {
-		headBytes += r.setFacts(nic, facts)
-	}
+	headBytes, headers := len(target)+r.setFacts(nic, facts, bootSource(incoming) != ""), 0
 	// http.Server has refused names and values with characters that HTTP forbids.
 	for name, values := range incoming.Header {
 		headers += len(values)

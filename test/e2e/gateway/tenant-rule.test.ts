@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
@@ -106,7 +108,7 @@ describe('a VM keeps its tenant and its host', {
       await platform
         .on(name)
         .run(
-          'for vlan in {10,20,30,40,50,60}; do for i in 0 1; do ip link add name brv$((vlan + i)) up type bridge; done; done',
+          'for vlan in {10,20,30,40,50,60,70}; do for i in 0 1; do ip link add name brv$((vlan + i)) up type bridge; done; done',
         );
   }, GO_LIMIT_MS);
 
@@ -213,5 +215,35 @@ describe('a VM keeps its tenant and its host', {
     await platform.ctl(command.replace('HOST', host));
     expect(await ctl('get /nodes')).not.toContain(host);
     expect(await vm.tenant()).toBe('blue');
+  });
+
+  test('when a restore returns its network to the previous tenant', async () => {
+    await addNetwork('red7', 'red', 70);
+    await register(71, 'red7');
+    const backup = join(cluster.scratch('backup'), 'metad.backup');
+    await platform.ctl(`backup ${backup}`);
+    const giveToBlue = () => platform.ctl('network set red7 --tenant blue --enroll blue');
+    await giveToBlue();
+    const vms = [await new Vm(72).start([70]), await new Vm(73, [macOf(71)]).start([70])];
+    const tenants = () => Promise.all(vms.map((vm) => vm.tenant()));
+    expect(await tenants()).toEqual(['blue', null]);
+    await eventually(() =>
+      platform
+        .on('hv1')
+        .run(
+          'for tap in vm72-0 vm73-0; do ip -o link show $tap | cut -d: -f1; done; cat /run/metad-gateway/pins.json',
+        ),
+    ).toMatch(/^(\d+)\s+(\d+)\s(?=.*"\1":[^}]*"mark")(?=.*"\2":[^}]*"mark")/s);
+
+    await cluster.kill9(VOTER);
+    await platform.on('hv1').stopService('run', 'KILL');
+    rmSync(cluster.node(VOTER).dataDir, { recursive: true });
+    await cluster.start(VOTER, '--restore', backup);
+    await platform.on('hv1').startService('run');
+    await eventually(health).toMatch(/"vm72" is not enrolled: the VM has no host.*"vm73" is not enrolled/s);
+    expect(await tenants()).toEqual([null, null]);
+    await eventually(async () => (await platform.manage.gateways.show('hv2')).nics).not.toEqual([]);
+    await giveToBlue();
+    expect(await tenants()).toEqual(['blue', null]);
   });
 });

@@ -39,7 +39,7 @@ export interface RelayedAnswer {
 
 /** Two voters and a learner that share one state, and the gateways that probe them at each tick. There are no sockets. */
 export class GatewayCluster {
-  readonly replica = new InProcessReplica();
+  replica = new InProcessReplica();
   readonly clock = new ManualClock();
   readonly running = new Set<Hypervisor>();
   /** These nodes have no link with any other. */
@@ -75,6 +75,15 @@ export class GatewayCluster {
         createMetadApps({ barrierSpacingMs: 0, ...parts, ...this.#parts, onError, gatewayPollMs: TICK_MS }),
       );
     }
+  }
+
+  /** Restarts all nodes as a new cluster with this state. */
+  replaceState(stored: Uint8Array): void {
+    const old = this.replica;
+    this.replica = new InProcessReplica(stored);
+    this.id += 'c';
+    this.restart(...NODES);
+    old.close();
   }
 
   #replicaOf(id: number): Replica {

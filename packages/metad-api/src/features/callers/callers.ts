@@ -8,8 +8,8 @@ import type { MetadSettings } from '../../core/settings.ts';
 import { AddressCallers, type Caller } from '../../core/view/caller.ts';
 import { readOwner } from '../../core/view/owners.ts';
 import type { Feed } from '../../core/view/record-cache.ts';
-import { isOtherVm } from '../enrollment/enrollment.ts';
-import { GUEST_FORWARDED_HEADER } from '../gateways/gateway-protocol.ts';
+import { isOtherVm } from '../enrollment/tenant-rule.ts';
+import { GUEST_FORWARDED_HEADER, MARK_HEADER } from '../gateways/gateway-protocol.ts';
 import type { Gateways } from '../gateways/gateways.ts';
 import { isProxyOf, type Networks } from '../networks/networks.ts';
 import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
@@ -166,7 +166,8 @@ export class Callers extends AddressCallers {
     const named = gateways.findNic(request, fingerprint);
     if (named.type === 'problem')
       return { client: null, via: 'gateway', refusal: named.problem, fault: named.problem.message };
-    return isOtherVm(gateways.holders.get(named.value.client), named.value.uuid)
+    const { client, uuid } = named.value;
+    return isOtherVm(gateways.holders.get(client), uuid, request.header(MARK_HEADER))
       ? { ...named.value, refusal: OTHER_VM }
       : named.value;
   }

@@ -1,4 +1,4 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store';
 import {
   type EnrolledCounts,
   type EnrollHost,
@@ -9,48 +9,17 @@ import {
   REATTACH_LEVEL,
 } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
-import { findHostOfVm, isForeign, type KnownVm, onlyVmOf, strangersOf, tenantOfVm } from './tenant-rule.ts';
+import {
+  accessOfNic,
+  findHostOfVm,
+  isForeign,
+  isOtherVm,
+  type KnownVm,
+  readHolder,
+  tenantOfVm,
+} from './tenant-rule.ts';
 
-// Enrollment gives a VM a host when it first requests boot files. This file says which VM an enrolled host serves, and
-// why a VM is not enrolled.
-
-/** The host that has a NIC. */
-export interface Holder {
-  readonly host: string;
-  /** The version that gave it the NIC. */
-  readonly since: Version;
-  /** The only VM that the host serves, or undefined if it serves any: see `onlyVmOf`. */
-  readonly uuid: string | undefined;
-  /** The VMs that the host never serves: see `strangersOf`. */
-  readonly strangers?: readonly string[];
-}
-
-export function readHolder(view: StateView, nic: string): Holder | null {
-  const registry = view.registry();
-  const binding = registry.binding(nic);
-  if (binding === undefined) return null;
-  const { host, since } = binding;
-  const record = registry.host(host);
-  const uuid = record && onlyVmOf(view, nic, record);
-  const strangers = record && uuid === undefined ? strangersOf(view, nic, record) : [];
-  return { host, since, uuid, ...(strangers.length > 0 && { strangers }) };
-}
-
-/** Whether a VM with this UUID has the MAC address of a host, but is not that host's VM. */
-export function isOtherVm(
-  holder: Pick<Holder, 'uuid' | 'strangers'> | null | undefined,
-  uuid: string | undefined,
-): boolean {
-  return holder?.uuid === undefined ? holder?.strangers?.includes(uuid ?? '') === true : holder.uuid !== uuid;
-}
-
-/** Whether any NIC of a running VM gets metadata. */
-export function isServed(view: StateView, { nics, uuid }: Pick<KnownVm, 'nics' | 'uuid'>): boolean {
-  return nics.some((nic) => {
-    const holder = readHolder(view, nic);
-    return holder ? !isOtherVm(holder, uuid) : view.registry().row('unnamed', nic) !== undefined;
-  });
-}
+// Enrollment gives a VM a host when it first requests boot files. This file says why a VM is not enrolled.
 
 /**
  * Returns why the NIC `nic` of a VM gets no host. Returns null if it has its host, or if it can be enrolled. In a network
@@ -65,15 +34,16 @@ export function explainNotEnrolled(
   const [registry, network] = [view.registry(), networkNameOf(nic)];
   const holder = readHolder(view, nic);
   if (holder !== null) {
-    if (!isOtherVm(holder, vm.uuid)) return null;
-    if (!registry.host(holder.host)?.enrolled) return { cause: 'otherTenant', host: holder.host, nic };
+    if (!isOtherVm(holder, vm.uuid, vm.markOf?.(nic))) return null;
+    if (holder.uuid === vm.uuid || !registry.host(holder.host)?.enrolled)
+      return { cause: 'otherTenant', host: holder.host, nic };
     return { cause: vm.uuid === '' ? 'uuidLost' : 'macReused', host: holder.host };
   }
   const obstacle = findEnrollmentObstacle(registry, { ...vm, network }, counts);
   if (obstacle?.cause === 'nicTaken') {
     if (obstacle.host === '')
       return obstacle.nic === nic ? null : { cause: 'nicHasGrant', nic: obstacle.nic };
-    return isOtherVm(readHolder(view, obstacle.nic), vm.uuid)
+    return accessOfNic(view, obstacle.nic, vm) === 'refused'
       ? { cause: 'macReused', host: obstacle.host, nic: obstacle.nic }
       : { cause: 'vmHasHost', host: obstacle.host, nic };
   }
@@ -81,7 +51,7 @@ export function explainNotEnrolled(
   if (ofHost !== null) return ofHost;
   switch (obstacle?.cause) {
     case undefined:
-      return isForeign(view, tenantOfVm(view, vm), nic) ? { cause: 'leftBehind', nic } : null;
+      return isForeign(view, tenantOfVm(view, nic, vm), nic) ? { cause: 'leftBehind', nic } : null;
     case 'noUuid':
       return { cause: 'noUuid' };
     case 'tooManyProfiles':

@@ -1,4 +1,4 @@
-import type { StateView } from '@metad/kv-store';
+import type { StateView, Version } from '@metad/kv-store';
 import {
   type HostRecord,
   hostsWithUuid,
@@ -8,11 +8,12 @@ import {
 } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { addressOf } from '../../core/http/client-name.ts';
+import { createMark, restoreVersionOf, tenantBeforeRestore } from './tenant-mark.ts';
 
 // A VM belongs to one tenant, with all its NICs, and so does a host. Only an action on that VM or host changes its tenant.
 //
-// This file says which tenant that is, whatever has happened to the networks, VLANs and assignments. Where a network is the
-// only evidence, checks/tenant-changes.ts records the tenant before the network passes to another tenant.
+// This file says which tenant that is, and which VM a host serves. Where a network is the only evidence,
+// checks/tenant-changes.ts records the tenant before the network passes to another tenant.
 
 export const TENANT_RECORDS = 'gateway/tenant/';
 
@@ -31,16 +32,51 @@ export interface KnownVm extends Omit<VmFacts, 'network'> {
   readonly otherMacs?: readonly string[] | undefined;
   /** The network that the VM was in before another of its NICs got a network. */
   readonly home?: string | undefined;
+  /** Returns the mark of a NIC: see tenant-mark.ts. */
+  readonly markOf?: (nic: string) => string | undefined;
 }
 
-/** The name of the record of a NIC's host. With `uuid`, it is that of a VM that has the NIC, but not its host. */
-export function recordNameOf(nic: string, uuid?: string): string {
-  return `${TENANT_RECORDS}${addressOf(nic)}@${networkNameOf(nic)}${uuid === undefined ? '' : `/${uuid}`}`;
+/** The host that has a NIC. */
+export interface Holder {
+  readonly host: string;
+  /** The version that gave it the NIC. */
+  readonly since: Version;
+  readonly tenant: string;
+  /** The version of the host's record. */
+  readonly version: Version;
+  readonly readAt: Version;
+  /** The mark of the VM that the host serves. It is the same on all nodes. */
+  readonly mark: string;
+  /**
+   * The only VM that the host serves. A registered host has none, and serves any VM with its MAC address, unless the
+   * network has passed to another tenant, whose VMs may reuse that address.
+   */
+  readonly uuid: string | undefined;
+  /** The VMs that have this NIC, but were left behind by another tenant. */
+  readonly strangers: readonly string[] | undefined;
+}
+
+/** An unknown tenant, which is '', differs from no other. */
+function differ(tenant: string, other: string): boolean {
+  return tenant !== other && tenant !== '' && other !== '';
+}
+
+/** Whether the network of `nic` belongs to another tenant. */
+export function isForeign(view: StateView, tenant: string, nic: string): boolean {
+  return tenant !== '' && differ(tenant, tenantOfNetwork(view.registry(), networkNameOf(nic)));
+}
+
+/** The names of all records of a NIC begin with this. */
+export function recordPrefixOf(nic: string): string {
+  return `${TENANT_RECORDS}${addressOf(nic)}@${networkNameOf(nic)}/`;
+}
+
+function readRecords(view: StateView, prefix: string): TenantRecord[] {
+  return view.settings(prefix).map(([, text]) => JSON.parse(text));
 }
 
 export function recordOf(view: StateView, nic: string, { id }: HostRecord): TenantRecord | undefined {
-  const record: TenantRecord = JSON.parse(view.setting(recordNameOf(nic)) || '{}');
-  return record.host === id ? record : undefined;
+  return readRecords(view, recordPrefixOf(nic)).find(({ host }) => host === id);
 }
 
 export function tenantOfHost(view: StateView, host: HostRecord): string {
@@ -54,27 +90,58 @@ export function tenantOfHost(view: StateView, host: HostRecord): string {
   return evidence.find(Boolean) ?? '';
 }
 
-/**
- * Returns the UUID of the only VM that a host serves on this NIC. A registered host serves any VM with its MAC address,
- * unless the network has since passed to another tenant, whose VMs may reuse that address.
- */
-export function onlyVmOf(view: StateView, nic: string, host: HostRecord): string | undefined {
-  if (host.enrolled) return host.enrolled.uuid;
-  const record = recordOf(view, nic, host);
-  return record && isForeign(view, tenantOfHost(view, host), nic) ? record.uuid : undefined;
+/** Returns the tenant of a VM that `nic` gives no host, or '' if only the present networks of its NICs tell. */
+export function tenantOfVm(view: StateView, nic: string, vm: KnownVm): string {
+  const record = macsOf(vm)
+    .flatMap((mac) => readRecords(view, `${TENANT_RECORDS}${mac}@`))
+    .find(({ host, uuid }) => host === undefined && (uuid === '' || uuid === vm.uuid));
+  return (
+    record?.tenant ||
+    tenantBeforeRestore(vm.markOf?.(nic), view.version()) ||
+    (vm.home ? tenantOfNetwork(view.registry(), vm.home) : '')
+  );
 }
 
-/** Returns the UUIDs of the VMs that have the MAC address of a registered host, but were left behind by another tenant. */
-export function strangersOf(view: StateView, nic: string, host: HostRecord): string[] {
-  return view.settings(recordNameOf(nic, '')).flatMap(([, text]) => {
-    const { tenant, uuid }: TenantRecord = JSON.parse(text);
-    return [tenant, ''].includes(tenantOfHost(view, host)) ? [] : uuid;
-  });
+export function readHolder(view: StateView, nic: string): Holder | null {
+  const binding = view.registry().binding(nic);
+  const row = binding && view.registry().row('host', binding.host);
+  if (binding === undefined || row === undefined) return null;
+  const host: HostRecord = JSON.parse(row.value);
+  const [tenant, readAt] = [tenantOfHost(view, host), view.version()];
+  const records = host.enrolled ? [] : readRecords(view, recordPrefixOf(nic));
+  const own = records.find((one) => one.host === host.id);
+  const strangers = records.filter((one) => one.host === undefined && differ(one.tenant, tenant));
+  return {
+    host: binding.host,
+    since: binding.since,
+    tenant,
+    version: row.version,
+    readAt,
+    mark: createMark(tenant, Math.max(row.version, restoreVersionOf(readAt))),
+    uuid: own && isForeign(view, tenant, nic) ? own.uuid : host.enrolled?.uuid,
+    strangers: strangers.length > 0 ? strangers.map(({ uuid }) => uuid) : undefined,
+  };
 }
 
-/** Whether the network of `nic` belongs to another tenant. An unknown tenant, which is '', differs from no other. */
-export function isForeign(view: StateView, tenant: string, nic: string): boolean {
-  return tenant !== '' && ![tenant, ''].includes(tenantOfNetwork(view.registry(), networkNameOf(nic)));
+/** Whether a VM has the MAC address of a host, but is not that host's VM. This is in the path of every read. */
+export function isOtherVm(holder: Holder | null, uuid = '', mark?: string): boolean {
+  if (holder === null) return false;
+  if (differ(holder.tenant, tenantBeforeRestore(mark, holder.readAt, holder.version))) return true;
+  return holder.uuid === undefined ? holder.strangers?.includes(uuid) === true : holder.uuid !== uuid;
+}
+
+type RunningVm = Pick<KnownVm, 'nics' | 'uuid' | 'markOf'>;
+
+/** A NIC is `refused` if the host of another VM has it. */
+export function accessOfNic(view: StateView, nic: string, vm: RunningVm): 'served' | 'refused' | 'none' {
+  const holder = readHolder(view, nic);
+  if (holder === null) return view.registry().row('unnamed', nic) ? 'served' : 'none';
+  return isOtherVm(holder, vm.uuid, vm.markOf?.(nic)) ? 'refused' : 'served';
+}
+
+/** Whether any NIC of a running VM gets metadata. */
+export function isServed(view: StateView, vm: RunningVm): boolean {
+  return vm.nics.some((nic) => accessOfNic(view, nic, vm) === 'served');
 }
 
 function macsOf({ nics, otherMacs = [] }: KnownVm): string[] {
@@ -103,13 +170,4 @@ export function findHostOfVm(view: StateView, nic: string, vm: KnownVm): Enrollm
   if (withUuid !== undefined) return { cause: 'uuidTaken', host: withUuid, nic };
   const [withProof] = vm.proof ? registry.hostsBy('vm', vm.proof, { limit: 1 }) : [];
   return withProof === undefined ? null : { cause: 'vmHasHost', host: withProof, nic };
-}
-
-/** Returns the tenant of a VM without a host, or '' if only the present networks of its NICs tell. */
-export function tenantOfVm(view: StateView, vm: KnownVm): string {
-  const record = macsOf(vm)
-    .flatMap((mac) => view.settings(`${TENANT_RECORDS}${mac}@`))
-    .map(([, text]): TenantRecord => JSON.parse(text))
-    .find(({ host, uuid }) => host === undefined && (uuid === '' || uuid === vm.uuid));
-  return record?.tenant ?? (vm.home ? tenantOfNetwork(view.registry(), vm.home) : '');
 }

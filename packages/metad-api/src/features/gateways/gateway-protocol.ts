@@ -22,6 +22,8 @@ export const OTHER_MACS_HEADER = 'x-metad-gateway-macs';
 export const MAC = /^(?:[\da-f]{2}:){5}[\da-f]{2}$/;
 /** See `KnownVm.home`. */
 export const HOME_HEADER = 'x-metad-gateway-home';
+/** In a request and in a response: see tenant-mark.ts. */
+export const MARK_HEADER = 'x-metad-gateway-mark';
 /** The tags of the VM, separated by commas. */
 export const TAGS_HEADER = 'x-metad-gateway-tags';
 /** See `EnrollHost.proof`. */

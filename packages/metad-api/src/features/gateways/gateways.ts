@@ -1,12 +1,12 @@
 import type { Change, StateView, Version } from '@metad/kv-store';
-import { networkNameOf, PROFILE_NAME } from '@metad/kv-store/internal';
+import { networkNameOf, PROFILE_NAME, tenantOfNetwork } from '@metad/kv-store/internal';
 import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf, inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { canonicalAddress } from '../../core/http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { type Feed, RecordCache } from '../../core/view/record-cache.ts';
-import { type Holder, readHolder } from '../enrollment/enrollment.ts';
-import type { KnownVm } from '../enrollment/tenant-rule.ts';
+import { createMark } from '../enrollment/tenant-mark.ts';
+import { type Holder, type KnownVm, readHolder, tenantOfVm } from '../enrollment/tenant-rule.ts';
 import { Assignments, revisionIn } from './assignments.ts';
 import { accessOf, type GatewayAccess } from './gateway-access.ts';
 import { type GatewayKey, gatewayKeyAt, gatewayKeysIn, hasExpired, revokedKeyAt } from './gateway-keys.ts';
@@ -14,6 +14,7 @@ import {
   GUEST_ADDRESS_HEADER,
   HOME_HEADER,
   MAC,
+  MARK_HEADER,
   MAX_VM_NAME_BYTES,
   NIC_HEADER,
   OTHER_MACS_HEADER,
@@ -184,8 +185,17 @@ export class Gateways {
       tags: listed(TAGS_HEADER).filter((tag) => PROFILE_NAME.test(tag)),
       otherMacs: otherMacs.filter((mac) => MAC.test(mac)),
       home: request.header(HOME_HEADER),
+      markOf: () => request.header(MARK_HEADER),
       ...(PROOF.test(proof) && { proof }),
     };
+  }
+
+  /** Returns the mark of a VM that `nic` gives no host. It must not run inside a transaction. */
+  markWithoutHost(request: Sender, nic: string, uuid = ''): string {
+    const vm = { ...this.describeVm(request, nic), uuid };
+    return this.#feed.read((view, version) =>
+      createMark(tenantOfVm(view, nic, vm) || tenantOfNetwork(view.registry(), networkNameOf(nic)), version),
+    );
   }
 
   /** Whether a gateway with a valid key may serve NICs of this network. It reads all keys. */

@@ -56,6 +56,13 @@ test('the tenant outlasts a time in which the network has no settings, and a res
   expect(records()).toEqual([]);
 });
 
+test('a network that loses its tenant lists its hosts, and refuses no VM', async () => {
+  const { cluster, hostsOf } = await withVmsOfRed();
+  const response = await cluster.manage('PUT', '/v1/profiles/base', { tenant: '' });
+  expect(response.headers.get(WARNING_HEADER)).toMatch(/^(?!.*running VMs).*loses its tenant.*hosts \\"db/);
+  expect(await hostsOf(OWN, WITHOUT_HOST)).toEqual(['db', expect.stringMatching(/^vm-/)]);
+});
+
 test("an undo that would give a running VM's network to another tenant is refused", async () => {
   const { cluster } = await withVmsOfRed();
   const version = await cluster.write('PUT', NETWORK, { tenant: 'blue' });

@@ -14,7 +14,8 @@ import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/ro
 import { sorted } from '../../../core/sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
-import { explainNotEnrolled, isOtherVm, readHolder } from '../../enrollment/enrollment.ts';
+import { explainNotEnrolled } from '../../enrollment/enrollment.ts';
+import { isOtherVm, readHolder } from '../../enrollment/tenant-rule.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
@@ -189,7 +190,7 @@ function newestFirst(a: SeenRequest, b: SeenRequest): number {
 function hasOwner(view: StateView, { client, reason, place }: SeenRequest): boolean {
   if (client.startsWith(UNIDENTIFIED)) {
     const holder = place && readHolder(view, client.slice(UNIDENTIFIED.length));
-    return Boolean(holder) && !isOtherVm(holder, place?.uuid);
+    return holder ? !isOtherVm(holder, place?.uuid) : false;
   }
   return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
 }

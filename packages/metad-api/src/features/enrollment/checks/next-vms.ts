@@ -172,14 +172,12 @@ function readProfile(
 function* checkHosts(
   view: StateView,
   name: string,
-  { enroll, enrollLimit, tenant }: Network,
+  { enroll, enrollLimit }: Network,
   added: number,
 ): Iterable<string> {
   const [hosts, limit] = [countEnrolled(view, name), enrollLimit ?? DEFAULT_ENROLL_LIMIT];
   if (enroll?.length && hosts + added >= limit)
     yield `the network ${quote(name)} has reached its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune to remove the hosts of deleted VMs, or raise the limit with metadctl network set ${name} --enroll-limit N`;
-  if (hosts > 0 && !tenant && readNetwork(view, name)?.tenant)
-    yield `the hosts that are already enrolled in ${quote(name)} keep their tenant; change it with metadctl host edit HOST... --tenant NAME`;
 }
 
 /** `profiles` are in the order in which a VM gets them. It gets those of `enroll`, and any of the others. */

@@ -9,10 +9,10 @@ import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { formatList } from '../../gateways/status/gateway-problems.ts';
 import { runningVmsOf } from '../../gateways/status/vm-index.ts';
 import { parseNetwork } from '../../networks/networks.ts';
-import { isOtherVm, isServed, readHolder } from '../enrollment.ts';
 import {
-  recordNameOf,
+  accessOfNic,
   recordOf,
+  recordPrefixOf,
   TENANT_RECORDS,
   type TenantRecord,
   tenantOfHost,
@@ -62,11 +62,11 @@ export async function reviewTenantChanges(
       });
     const { records, hosts, vms, hasStranger } = await inTurns(findLeftBehind(change, parts));
     const added = [...records].filter(([name, text]) => stored.get(name) !== text);
-    const dropped = [...stored.keys()].filter(
-      (name) => `${name}/`.includes(`@${network}/`) && !records.has(name),
-    );
+    const dropped = [...stored.keys()].filter((name) => name.includes(`@${network}/`) && !records.has(name));
     settings.push(...added, ...dropped.map((name): Setting => [name, '']));
-    if (to === '' && !hasStranger) continue;
+    // A network without a tenant refuses only the VMs that have the MAC address of another VM's host.
+    const refusesVms = to !== '' || hasStranger;
+    if (isUndo(operations) && !refusesVms) continue;
     const passes = to ? `passes to the tenant ${quote(to)}` : 'loses its tenant';
     const start = `the network ${quote(network)} ${passes}, but leaves behind`;
     const [ofHosts, ofVms] = [
@@ -83,7 +83,7 @@ export async function reviewTenantChanges(
       warnings.push(
         `${ofHosts}, which keep their tenant; to hand a host over, run metadctl host edit HOST --tenant NAME`,
       );
-    if (ofVms)
+    if (ofVms && refusesVms)
       warnings.push(`${ofVms}, which are not enrolled; to hand a VM over, run metadctl host enroll NIC`);
   }
   if (isUndo(operations) || settings.length === 0) return ok({ operations, warnings });
@@ -115,9 +115,27 @@ function* findLeftBehind(
   { feed, gatewayContacts }: Parts,
 ): Steps<LeftBehind> {
   const found: LeftBehind = { records: new Map(), hosts: [], vms: [], hasStranger: false };
-  const keep = (name: string, record: TenantRecord) => found.records.set(name, JSON.stringify(record));
-  const running = runningIn(network, gatewayContacts);
-  const byNic = Map.groupBy(running, ({ nic }) => nic);
+  const keep = (nic: string, name: string, record: TenantRecord) =>
+    found.records.set(recordPrefixOf(nic) + name, JSON.stringify(record));
+  const isInNetwork = (nic: string) => isMacClient(nic) && networkNameOf(nic) === network;
+  /** The UUIDs of the VMs that are served now, by NIC. */
+  const served = new Map<string, string>();
+  for (const { gateway, name, ...vm } of runningIn(network, gatewayContacts)) {
+    feed.read((view) => {
+      const access = new Map(vm.nics.map((nic) => [nic, accessOfNic(view, nic, vm)]));
+      const hasHost = [...access.values()].includes('served');
+      for (const nic of vm.nics.filter(isInNetwork)) {
+        const isStranger = access.get(nic) === 'refused';
+        if (access.get(nic) === 'served') served.set(nic, vm.uuid);
+        const tenant = hasHost && !isStranger ? '' : tenantOfVm(view, nic, vm) || from;
+        if (tenant === '' || tenant === to) continue;
+        found.vms.push(`${quote(name || nic)} on ${gateway} (${nic})`);
+        found.hasStranger ||= isStranger;
+        keep(nic, vm.uuid, { tenant, uuid: vm.uuid });
+      }
+    });
+    yield;
+  }
   let after: string | undefined;
   do {
     feed.read((view) => {
@@ -130,29 +148,15 @@ function* findLeftBehind(
         found.hosts.push(quote(name));
         // Such a host already has its tenant and its VM.
         if (host.enrolled && host.tenant) continue;
-        for (const nic of host.addresses.filter(
-          (one) => isMacClient(one) && networkNameOf(one) === network,
-        )) {
-          const own = byNic.get(nic)?.find(({ uuid }) => isServed(view, { nics: [nic], uuid }));
+        for (const nic of host.addresses.filter(isInNetwork)) {
           // The UUID of a stopped VM is known only from an earlier change, or if it is the instance id.
-          const uuid = own?.uuid || recordOf(view, nic, host)?.uuid || lowerAscii(host.instanceId);
-          keep(recordNameOf(nic), { tenant, uuid, host: host.id });
+          const uuid = served.get(nic) || recordOf(view, nic, host)?.uuid || lowerAscii(host.instanceId);
+          keep(nic, 'host', { tenant, uuid, host: host.id });
         }
       }
     });
     yield;
   } while (after !== undefined);
-  for (const { nic, title, ...vm } of running) {
-    const isStranger = feed.read((view) => isOtherVm(readHolder(view, nic), vm.uuid));
-    const tenant = feed.read((view) =>
-      isServed(view, vm) && !isStranger ? '' : tenantOfVm(view, vm) || from,
-    );
-    yield;
-    if (tenant === '' || tenant === to) continue;
-    found.vms.push(title);
-    found.hasStranger ||= isStranger;
-    keep(recordNameOf(nic, vm.uuid), { tenant, uuid: vm.uuid });
-  }
   return found;
 }
 
@@ -164,10 +168,8 @@ function runningIn(network: string, { endpoints }: GatewayContacts) {
     const unserved = report.body.unserved
       .filter((one) => one.mac !== '' && (one.network || one.pinnedNetwork) === network)
       .map(({ mac, name, uuid = '' }) => ({ name, uuid, nics: [inNetwork(mac, network)] }));
-    return [...unserved, ...runningVmsOf(source, report)].flatMap((vm) =>
-      vm.nics
-        .filter((nic) => networkNameOf(nic) === network)
-        .map((nic) => ({ ...vm, nic, tags: [], title: `${quote(vm.name || nic)} on ${gateway} (${nic})` })),
-    );
+    return [...unserved, ...runningVmsOf(source, report)]
+      .filter(({ nics }) => nics.some((nic) => networkNameOf(nic) === network))
+      .map((vm) => ({ ...vm, gateway, tags: [] }));
   });
 }

@@ -1,11 +1,14 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import { type Answer, CONNECTION_RESET, withFields } from '../../../core/http/answer.ts';
 import type { EventSink, ResponseWriter, Sender } from '../../../core/http/api-request.ts';
+import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
 import { STATUS_OF } from '../../../core/http/problem.ts';
 import type { Caller } from '../../../core/view/caller.ts';
-import { type Holder, isOtherVm } from '../../enrollment/enrollment.ts';
-import { HOST_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../gateway-protocol.ts';
+import { type Holder, isOtherVm } from '../../enrollment/tenant-rule.ts';
+import { HOST_HEADER, MARK_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../gateway-protocol.ts';
 import type { Gateways } from '../gateways.ts';
+
+const OPEN = { status: 200, headers: {} };
 
 /** Returns the header fields that tell a gateway which NIC and host a response is for. */
 export function confirmationOf(request: Sender, holder: Holder | null): string[] {
@@ -54,18 +57,18 @@ export class ConfirmingWriter implements ResponseWriter {
     // A reset and a 500 show no data, so they need no check of the key. That check reads the state, which may be
     // unreadable now.
     const isFault = answer === CONNECTION_RESET || answer.status === STATUS_OF.internal;
-    const fields = isFault ? confirmationOf(this.#request, null) : this.#confirm(answer.status);
+    const fields = isFault ? confirmationOf(this.#request, null) : this.#confirm(answer);
     this.#writer.answer(fields === null ? CONNECTION_RESET : withFields(answer, fields), requestId);
     this.#isAnswered = true;
   }
 
   open(fields: readonly string[], requestId: string): EventSink {
-    const confirmation = this.#confirm(200) ?? confirmationOf(this.#request, null);
+    const confirmation = this.#confirm(OPEN) ?? confirmationOf(this.#request, null);
     const sink = this.#writer.open([...fields, ...confirmation], requestId);
     this.#sink = sink;
     return {
       write: (chunk) => {
-        if (this.#confirm(200) !== null) return sink.write(chunk);
+        if (this.#confirm(OPEN) !== null) return sink.write(chunk);
         sink.destroy();
         return false;
       },
@@ -82,11 +85,18 @@ export class ConfirmingWriter implements ResponseWriter {
     );
   }
 
-  /** Returns the confirmation, or null if the guest may not get a response with this status now. */
-  #confirm(status: number): string[] | null {
+  /** Returns the confirmation, with a new mark if one is due. Returns null if the guest may not get this response now. */
+  #confirm({ status, headers }: Pick<Answer, 'status' | 'headers'>): string[] | null {
     if (!this.#isAllowed()) return null;
-    const holder = this.#gateways.holders.get(this.#client);
-    if (!isOtherVm(holder, this.#uuid)) return confirmationOf(this.#request, holder);
-    return status < STATUS_OF.badRequest ? null : confirmationOf(this.#request, null);
+    const [holder, mark] = [this.#gateways.holders.get(this.#client), this.#request.header(MARK_HEADER)];
+    const own = isOtherVm(holder, this.#uuid, mark) ? null : holder;
+    if (own !== holder && status < STATUS_OF.badRequest) return null;
+    const needsFirstMark = !mark && (status === STATUS_OF.notFound || UNREGISTERED_HEADER in headers);
+    const next =
+      own?.mark ??
+      (needsFirstMark && this.#gateways.markWithoutHost(this.#request, this.#client, this.#uuid));
+    const fields = confirmationOf(this.#request, own);
+    if (next && next !== mark) fields.push(MARK_HEADER, next);
+    return fields;
   }
 }

@@ -1,7 +1,6 @@
 import type { HostRecord } from '@metad/kv-store/internal';
 import { Groups } from '../../../core/compact-set.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import { isOtherVm } from '../../enrollment/enrollment.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
 import { type GatewayReport, readReport, type ServedNic, shortened, textOf } from './gateway-report.ts';
 import { type SeenVm, VmIndex } from './vm-index.ts';
@@ -207,7 +206,7 @@ export class GatewayContacts {
     return clients.flatMap((nic) =>
       this.#runningAt(nic).flatMap(({ name: gateway, report }) => {
         const vm = report?.served.get(nic);
-        return vm === undefined || isOtherVm(enrolled, vm.uuid) ? [] : { ...vm, nic, gateway };
+        return vm === undefined || (enrolled && enrolled.uuid !== vm.uuid) ? [] : { ...vm, nic, gateway };
       }),
     );
   }

@@ -1,7 +1,7 @@
 import type { StateView } from '@metad/kv-store';
 import type { EnrolledCounts } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../../client/managed-gateways.ts';
-import { isOtherVm, readHolder } from '../../enrollment/enrollment.ts';
+import { isOtherVm, readHolder } from '../../enrollment/tenant-rule.ts';
 import { type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { refusalOf } from './refused-vms.ts';
@@ -69,10 +69,10 @@ function servedNics(
   vms: VmLookup,
   counts: EnrolledCounts,
 ): GatewayNic[] {
-  return [...served].map(([client, { nic, name: vm, uuid, drive }]) => {
+  return [...served].map(([client, { nic, name: vm, uuid, drive, mark }]) => {
     const [mac = '', network = ''] = nic.split('@');
     const holder = readHolder(view, client);
-    const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
+    const host = isOtherVm(holder, uuid, mark) ? null : (holder?.host ?? null);
     const running = host === null && vmsWithNic(vms, client).find((one) => one.uuid === uuid);
     const refusal = running && refusalOf(view, client, running, vms, counts);
     const reason = refusal ? `${refusal.problem}; ${refusal.remedy}` : '';

@@ -3,6 +3,7 @@ import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
 import { MAX_SEGMENTS } from '../../../client/gateway-assignments.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { parseWithSchema } from '../../delivery/peer-queries/parse-json.ts';
+import { MAX_MARK_LENGTH } from '../../enrollment/tenant-mark.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
 import { MAC, MAX_VM_NAME_BYTES, PROOF, UUID } from '../gateway-protocol.ts';
 import { MAX_ITEMS_PER_VM, readNic } from '../gateways.ts';
@@ -55,6 +56,7 @@ const SERVED_NIC = z.object({
   /** See `KnownVm`. */
   otherMacs: listOf(z.string().regex(MAC), MAX_ITEMS_PER_VM).optional(),
   home: TEXT.optional(),
+  mark: z.string().max(MAX_MARK_LENGTH).optional(),
   /** `noCloud`: the serial number or a kernel option selects that data source. Absent if the hypervisor's files don't tell. */
   smbios: z.object({ product: TEXT, assetTag: TEXT, noCloud: z.boolean() }).optional(),
   /** A later gateway may know more states. */

@@ -6,7 +6,7 @@ import { MAX_ITEMS_PER_VM } from '../gateways.ts';
 import type { GatewayReport, ListedVm } from './gateway-report.ts';
 
 /** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
-export interface SeenVm extends Readonly<ListedVm>, Pick<KnownVm, 'otherMacs' | 'home'> {
+export interface SeenVm extends Readonly<ListedVm>, Pick<KnownVm, 'otherMacs' | 'home' | 'markOf'> {
   /** The gateway, and when it last confirmed its list. See `GatewayEndpoint`. */
   readonly source: {
     readonly name: string;
@@ -39,6 +39,7 @@ export function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport
   const groups = Map.groupBy(served, ([nic, { key, uuid, name }]) =>
     key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
   );
+  const markOf = (nic: string) => served.get(nic)?.mark;
   return [...groups.values()].map((rows) => {
     const { name = '', uuid = '', key, proof = '', tags, drive, otherMacs, home } = rows[0]?.[1] ?? {};
     const nics = rows.slice(0, MAX_ITEMS_PER_VM).map(([nic]) => nic);
@@ -52,6 +53,7 @@ export function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport
       drive,
       otherMacs,
       home,
+      markOf,
       tags: tags?.split(',', MAX_ITEMS_PER_VM),
     };
   });
