@@ -265,7 +265,7 @@ const RETENTION: readonly Row[] = [
   ],
   [
     'registered addresses whose requests a node records',
-    count('metad-api/features/delivery/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
+    count('metad-api/features/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
     'further addresses are not recorded',
   ],
   [
@@ -294,10 +294,10 @@ const ACCESS: readonly Row[] = [
   ],
   [
     'clients with their own session mode',
-    count('metad-api/features/sessions/routes/session-routes', 'MAX_CLIENTS'),
+    count('metad-api/features/network-settings/session-routes', 'MAX_CLIENTS'),
     '413',
   ],
-  ['gateway keys', count('metad-api/features/gateways/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
+  ['gateway keys', count('metad-api/features/records/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
   [
     "networks in a gateway's configuration file",
     count('metad-api/features/gateways/routes/gateway-routes', 'MAX_NETWORKS'),
@@ -316,7 +316,7 @@ const ACCESS: readonly Row[] = [
   ],
   [
     'revoked gateway keys',
-    count('metad-api/features/gateways/gateway-keys', 'MAX_REVOKED_KEYS'),
+    count('metad-api/features/records/gateway-keys', 'MAX_REVOKED_KEYS'),
     'the oldest record is deleted',
   ],
   [

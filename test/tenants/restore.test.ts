@@ -1,8 +1,8 @@
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { WARNING_HEADER } from '../../packages/metad-api/src/core/http/headers.ts';
-import { MAX_MARK_LENGTH } from '../../packages/metad-api/src/features/enrollment/tenant-mark.ts';
-import { MARK_HEADER } from '../../packages/metad-api/src/features/gateways/gateway-protocol.ts';
+import { MARK_HEADER } from '../../packages/metad-api/src/features/records/gateway-protocol.ts';
+import { MAX_MARK_LENGTH } from '../../packages/metad-api/src/features/records/tenant-mark.ts';
 import {
   EnrollingCluster,
   type TestVm,

@@ -75,6 +75,6 @@ export {
   route,
   webBody,
 } from './deprecated.ts';
-export type { AccessEntry, MalformedRequest } from './features/delivery/request-log/recorder.ts';
+export type { AccessEntry, MalformedRequest } from './features/request-log/recorder.ts';
 export type { ReadsWithoutToken } from './features/sessions/sessions.ts';
 export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';

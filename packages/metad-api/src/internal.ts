@@ -54,19 +54,7 @@ export { finish } from './core/steps.ts';
 export { readMetaData } from './features/boot-files/files/meta-data.ts';
 export { translateNetwork } from './features/boot-files/network/translation.ts';
 export { bootWarningsByFile } from './features/boot-files/warnings.ts';
-export { isBootFile } from './features/delivery/request-log/reasons.ts';
-export { guestNameOf } from './features/enrollment/enrollment.ts';
-export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './features/gateways/gateway-keys.ts';
-export {
-  EXPECTED_GATEWAY,
-  GATEWAY_NAME,
-  GATEWAY_PROTOCOL,
-  MULTIPLEXED_PROTOCOL,
-  QUERY_HEADER,
-  UUID,
-} from './features/gateways/gateway-protocol.ts';
 export type { GatewayStream } from './features/gateways/requests/stream-exchange.ts';
-export { MEMBER_SCHEMAS } from './features/hosts/member-schemas.ts';
 export { HOST_IDENTITY } from './features/identity/host-identity.ts';
 export {
   CONFIGURATION_PATH,
@@ -80,6 +68,18 @@ export {
   type TokenClaims,
   type TokenSigner,
 } from './features/identity/token-claims.ts';
+export { guestNameOf } from './features/records/enrollment.ts';
+export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './features/records/gateway-keys.ts';
+export {
+  EXPECTED_GATEWAY,
+  GATEWAY_NAME,
+  GATEWAY_PROTOCOL,
+  MULTIPLEXED_PROTOCOL,
+  QUERY_HEADER,
+  UUID,
+} from './features/records/gateway-protocol.ts';
+export { MEMBER_SCHEMAS } from './features/records/member-schemas.ts';
 export { isStoredReport } from './features/reports/report-body.ts';
 export { readReporter } from './features/reports/reporter.ts';
+export { isBootFile } from './features/request-log/reasons.ts';
 export { restoredSessionSettings } from './features/sessions/policy.ts';

@@ -7,9 +7,9 @@ import { Entitlements } from '../src/core/view/entitlements.ts';
 import { RecordCache } from '../src/core/view/record-cache.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
 import { BOOT_VIEWS } from '../src/features/boot-files/boot-files.ts';
-import { ClientRecord, PathEntry } from '../src/features/delivery/request-log/client-record.ts';
-import { FormerRecords } from '../src/features/delivery/request-log/former-records.ts';
 import { EndedHosts } from '../src/features/isolation/ended-hosts.ts';
+import { ClientRecord, PathEntry } from '../src/features/request-log/client-record.ts';
+import { FormerRecords } from '../src/features/request-log/former-records.ts';
 import { TestNode } from './support/test-node.ts';
 
 // What the caches and indexes keep of removed hosts. The response cache has its tests in read/answer-cache.test.ts.

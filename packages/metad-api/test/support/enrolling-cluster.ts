@@ -9,7 +9,7 @@ import {
   TAGS_HEADER,
   UUID_HEADER,
   VM_HEADER,
-} from '../../src/features/gateways/gateway-protocol.ts';
+} from '../../src/features/records/gateway-protocol.ts';
 import type { MetadDependencies } from '../../src/metad-apps.ts';
 import { GatewayCluster, type Hypervisor, type RelayedAnswer } from './gateway-cluster.ts';
 import { versionOf } from './test-node.ts';

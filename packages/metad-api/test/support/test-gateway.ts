@@ -1,13 +1,13 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { addressOf } from '../../src/core/http/client-name.ts';
-import { storedGatewayKey } from '../../src/features/gateways/gateway-keys.ts';
+import { storedGatewayKey } from '../../src/features/records/gateway-keys.ts';
 import {
   NIC_HEADER,
   QUERY_HEADER,
   REPORT_HEADER,
   UUID_HEADER,
-} from '../../src/features/gateways/gateway-protocol.ts';
+} from '../../src/features/records/gateway-protocol.ts';
 import type { MetadApps } from '../../src/metad-apps.ts';
 import { listening } from './listening.ts';
 

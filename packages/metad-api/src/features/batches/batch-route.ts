@@ -40,8 +40,8 @@ import type { JsonValue } from '../../core/routing/json-body.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, type ShapeOf } from '../../core/routing/schemas.ts';
 import { inTurns, type Steps } from '../../core/steps.ts';
+import { previewOf } from '../history/preview.ts';
 import { addressCommand, putHost, readClient } from '../hosts/routes/host-commands.ts';
-import { previewOf } from '../previews/preview.ts';
 import { putProfile } from '../profiles/profile-commands.ts';
 import { rangeOperation } from '../ranges/range-routes.ts';
 

@@ -8,10 +8,10 @@ import type { MetadSettings } from '../../core/settings.ts';
 import { AddressCallers, type Caller } from '../../core/view/caller.ts';
 import { readOwner } from '../../core/view/owners.ts';
 import type { Feed } from '../../core/view/record-cache.ts';
-import { isOtherVm } from '../enrollment/tenant-rule.ts';
-import { GUEST_FORWARDED_HEADER, MARK_HEADER } from '../gateways/gateway-protocol.ts';
-import type { Gateways } from '../gateways/gateways.ts';
 import { isProxyOf, type Networks } from '../networks/networks.ts';
+import { GUEST_FORWARDED_HEADER, MARK_HEADER } from '../records/gateway-protocol.ts';
+import type { Gateways } from '../records/gateways.ts';
+import { isOtherVm } from '../records/tenant-rule.ts';
 import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
 
 const NETWORK_HEADER = 'x-metad-network';

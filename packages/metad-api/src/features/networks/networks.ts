@@ -15,7 +15,7 @@ import { isAmong, PrefixSet, prefixLengthOf } from '../../core/http/prefix-set.t
 import type { Problem } from '../../core/http/problem.ts';
 import type { ShapeOf } from '../../core/routing/schemas.ts';
 import { type Feed, RecordCache } from '../../core/view/record-cache.ts';
-import { MEMBER_SCHEMAS } from '../hosts/member-schemas.ts';
+import { MEMBER_SCHEMAS } from '../records/member-schemas.ts';
 
 /** Maximum number of network records, all of which each node keeps in memory. Networks without a record don't count. */
 export const MAX_NETWORKS = 10_000;

@@ -11,9 +11,9 @@ import { checkDocument, findOtherName } from '../../core/routing/invalid.ts';
 import type { JsonValue } from '../../core/routing/json-body.ts';
 import type { Steps } from '../../core/steps.ts';
 import { readMetaData } from '../boot-files/files/meta-data.ts';
-import { MEMBER_SCHEMAS } from '../hosts/member-schemas.ts';
 import { CLOUD_INIT, HOST_INPUT, readBoot } from '../hosts/routes/host-commands.ts';
 import { PROFILE } from '../networks/networks.ts';
+import { MEMBER_SCHEMAS } from '../records/member-schemas.ts';
 
 // Checks the body of `PUT /v1/profiles/NAME`, and converts it to commands. Batches use this too.
 

@@ -3,12 +3,6 @@ import { type AccessChange, NEXT_GRANTS_LEVEL, namesProfile } from '@metad/kv-st
 import { type Checked, ok } from '../../core/http/problem.ts';
 import type { ReviewedWrite, WriteReview, WriteToReview } from '../../core/manage/base/write-plan.ts';
 import { inTurns } from '../../core/steps.ts';
-import {
-  type BootChange,
-  findBootChanges,
-  mayChangeBoot,
-  warningsOfBootedGuests,
-} from '../boot-files/checks/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-warnings.ts';
 import { mayJoinFiles, reviewJoins } from '../boot-files/checks/join-review.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
@@ -20,6 +14,7 @@ import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
 import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
+import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
 import { warningsOf } from './warnings.ts';
 
 /** Replaces the isolation warnings for a sender that may not read hosts and rules. */

@@ -47,7 +47,7 @@ export interface ManageParts {
   readonly clock: Clock;
   /** Checks a write that changes more than data. Implemented by `features/write-review`. */
   readonly reviewWrite?: (write: WriteToReview) => Promise<Checked<ReviewedWrite>>;
-  /** Tries a write without storing it. Implemented by `features/previews`. */
+  /** Tries a write without storing it. Implemented by `features/history`. */
   readonly preview?: (write: CheckedWrite) => Promise<Result>;
   /** Reads a branch at an earlier version. Implemented by `features/history`. */
   readonly readPastTree?: (

@@ -8,8 +8,8 @@ import { errorAnswer } from '../../../core/render/error-answer.ts';
 import type { Caller } from '../../../core/view/caller.ts';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import type { Owners } from '../../../core/view/owners.ts';
-import { HELD_GUEST } from '../../delivery/request-log/reasons.ts';
 import type { Networks } from '../../networks/networks.ts';
+import { HELD_GUEST } from '../../request-log/reasons.ts';
 import { EC2_TTL_HEADER, TOKEN_PATH } from '../../sessions/sessions.ts';
 
 /**

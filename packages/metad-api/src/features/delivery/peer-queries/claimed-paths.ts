@@ -1,5 +1,5 @@
 import { claimedVersion } from '../../../client/claim.ts';
-import type { Claims, FirstFailure } from '../request-log/client-record.ts';
+import type { Claims, FirstFailure } from '../../request-log/client-record.ts';
 import type { SeenRequest } from './cluster-requests.ts';
 
 // A *claim* is a guest's statement that it has applied a response, or has failed to. Each node knows only the claims that

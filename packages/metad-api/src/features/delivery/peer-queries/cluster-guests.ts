@@ -1,7 +1,6 @@
 import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import type { RefusalCause } from '../../../client/delivery-guests.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import { type GuestRow, readGuestPage } from './guest-page.ts';
 import {
   ANSWER_TOO_LONG,
   MALFORMED_ANSWER,
@@ -11,7 +10,8 @@ import {
   type PageResult,
   type QueryFailure,
   queryPages,
-} from './paging.ts';
+} from '../../peer-queries/paging.ts';
+import { type GuestRow, readGuestPage } from './guest-page.ts';
 import { readRequestPage } from './request-page.ts';
 
 /** These bound what an invited learner (an untrusted read replica) can make this node do and hold. */

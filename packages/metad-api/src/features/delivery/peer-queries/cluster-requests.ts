@@ -1,10 +1,16 @@
 import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import { describeRefusal, isKnownRefusal, type NotEnrolled } from '../../../client/not-enrolled.ts';
-import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../request-log/client-record.ts';
-import type { Untracked } from '../request-log/former-records.ts';
-import { ANY_GROUP } from '../request-log/request-log.ts';
-import { MALFORMED_ANSWER, type Members, memberIds, type PagedQuery, queryPages } from './paging.ts';
-import { MAX_CLIENTS_PER_QUERY, type RequestQuery } from './peer-query.ts';
+import {
+  MALFORMED_ANSWER,
+  type Members,
+  memberIds,
+  type PagedQuery,
+  queryPages,
+} from '../../peer-queries/paging.ts';
+import { MAX_CLIENTS_PER_QUERY, type RequestQuery } from '../../peer-queries/peer-query.ts';
+import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../../request-log/client-record.ts';
+import type { Untracked } from '../../request-log/former-records.ts';
+import { ANY_GROUP } from '../../request-log/request-log.ts';
 import { type RequestPage, readRequestPage, type WireClaims } from './request-page.ts';
 
 /** The latest request of one client for one path, at one node. See `PathEntry`. */

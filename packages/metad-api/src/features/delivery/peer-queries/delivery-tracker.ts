@@ -5,15 +5,15 @@ import type { Entitlements } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';
-import { GuestStatusTracker } from '../request-log/guest-status.ts';
-import type { RequestLimits } from '../request-log/quota.ts';
-import { type AccessEntry, Recorder } from '../request-log/recorder.ts';
-import { RequestLog } from '../request-log/request-log.ts';
+import type { Members } from '../../peer-queries/paging.ts';
+import { type GatewayQuery, readQuery } from '../../peer-queries/peer-query.ts';
+import { GuestStatusTracker } from '../../request-log/guest-status.ts';
+import type { RequestLimits } from '../../request-log/quota.ts';
+import { type AccessEntry, Recorder } from '../../request-log/recorder.ts';
+import { RequestLog } from '../../request-log/request-log.ts';
 import { type ClusterGuests, queryGuests } from './cluster-guests.ts';
 import { ClusterRequests } from './cluster-requests.ts';
 import { listGuests } from './guest-page.ts';
-import type { Members } from './paging.ts';
-import { type GatewayQuery, readQuery } from './peer-query.ts';
 import { writeRequestPage } from './request-page.ts';
 
 export interface DeliveryOptions {

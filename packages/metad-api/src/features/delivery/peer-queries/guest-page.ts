@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { REFUSAL_CAUSES, type RefusalCause } from '../../../client/delivery-guests.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
-import type { GuestStatusTracker } from '../request-log/guest-status.ts';
-import { type GuestStatus, NEVER, RECENT_MS, type Refusal } from '../request-log/refusal.ts';
-import type { RequestLog } from '../request-log/request-log.ts';
-import { parseWithSchema } from './parse-json.ts';
-import { COUNT, NAME } from './peer-query.ts';
+import { parseWithSchema } from '../../peer-queries/parse-json.ts';
+import { COUNT, NAME } from '../../peer-queries/peer-query.ts';
+import type { GuestStatusTracker } from '../../request-log/guest-status.ts';
+import { type GuestStatus, NEVER, RECENT_MS, type Refusal } from '../../request-log/refusal.ts';
+import type { RequestLog } from '../../request-log/request-log.ts';
 
 // The response to another member's query of the kind `guests`: when this node last served and refused each registered
 // address, which is one with a host, a mapping or rules. A guest of a range is listed only while it fails to apply.

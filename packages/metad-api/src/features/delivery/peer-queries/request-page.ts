@@ -4,20 +4,20 @@ import type { NotEnrolled } from '../../../client/not-enrolled.ts';
 import { itemsOf } from '../../../core/compact-set.ts';
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
-import { MAX_VM_NAME_BYTES, UUID } from '../../gateways/gateway-protocol.ts';
+import { parseWithSchema } from '../../peer-queries/parse-json.ts';
+import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from '../../peer-queries/peer-query.ts';
+import { MAX_VM_NAME_BYTES, UUID } from '../../records/gateway-protocol.ts';
 import {
   type Claims,
   type ClientRecord,
   MAX_EARLIER_VERSIONS,
   type PathEntry,
   REQUEST_KINDS,
-} from '../request-log/client-record.ts';
-import { REQUEST_LIMITS } from '../request-log/quota.ts';
-import { HELD_GUEST } from '../request-log/reasons.ts';
-import { MAX_TEXT_CHARACTERS, shortened } from '../request-log/recorder.ts';
-import type { RequestLog } from '../request-log/request-log.ts';
-import { parseWithSchema } from './parse-json.ts';
-import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
+} from '../../request-log/client-record.ts';
+import { REQUEST_LIMITS } from '../../request-log/quota.ts';
+import { HELD_GUEST } from '../../request-log/reasons.ts';
+import { MAX_TEXT_CHARACTERS, shortened } from '../../request-log/recorder.ts';
+import type { RequestLog } from '../../request-log/request-log.ts';
 
 // Each node logs only the requests that it has served, so it queries the other members for theirs: a *peer query*. This
 // file has the format of the response, one page of records from the request log, and the code that writes and checks it.

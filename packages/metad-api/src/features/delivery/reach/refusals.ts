@@ -4,10 +4,10 @@ import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/host-
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { belowSelf, findMapped, SELF } from '../../../core/view/mapping.ts';
 import { sourcesOf } from '../../../core/view/scope.ts';
+import { NEUTRON } from '../../request-log/client-record.ts';
+import { findDenial } from '../../request-log/reasons.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { entitlementOfGrant } from '../readers/candidates.ts';
-import { NEUTRON } from '../request-log/client-record.ts';
-import { findDenial } from '../request-log/reasons.ts';
 import type { Guest } from '../scan/admission.ts';
 import type { AccessState, BeforeAndAfter, GrantSource } from './access-state.ts';
 

@@ -1,8 +1,8 @@
 import { canonicalClient } from '../../../core/http/client-name.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import { MAX_CLIENTS_PER_QUERY } from '../../peer-queries/peer-query.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { awaited, ENTITLEMENT_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import type { ReachedClients } from './reached-clients.ts';

@@ -1,8 +1,8 @@
 import { type Claim, type ClaimStep, claimedVersion } from '../../../client/claim.ts';
 import type { Steps } from '../../../core/steps.ts';
+import { appliedAfter } from '../../request-log/claims.ts';
+import { type AnswerVersions, NO_ANSWERS } from '../../request-log/client-record.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { appliedAfter } from '../request-log/claims.ts';
-import { type AnswerVersions, NO_ANSWERS } from '../request-log/client-record.ts';
 import { DeliveryCheck, type DeliveryResult } from './delivery-check.ts';
 import { type Machine, successorOf } from './machine.ts';
 import type { VersionChange } from './version-change.ts';

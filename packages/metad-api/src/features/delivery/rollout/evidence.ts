@@ -1,10 +1,10 @@
 import { version as versionOf } from '@metad/kv-store';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import { machineOf } from '../../request-log/former-records.ts';
+import { CUT } from '../../request-log/recorder.ts';
+import { KEPT_MS } from '../../request-log/request-log.ts';
 import { findGivenUpPaths, PAUSE_MS } from '../peer-queries/claimed-paths.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { machineOf } from '../request-log/former-records.ts';
-import { CUT } from '../request-log/recorder.ts';
-import { KEPT_MS } from '../request-log/request-log.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';
 import type { Past } from './past.ts';
 

@@ -19,9 +19,9 @@ import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/sc
 import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { inTurns, QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import { MAX_NETWORKS, readNetwork } from '../../networks/networks.ts';
+import { respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { SeenClient } from '../peer-queries/cluster-requests.ts';
-import { respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
 const MAX_IDS = 100;
 /** SQLite counts this many names in the time that one leaf takes to read. */

@@ -7,8 +7,8 @@ import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
-import { CAUSES, respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
 const TALLY = z.object({
   served: z.int(),

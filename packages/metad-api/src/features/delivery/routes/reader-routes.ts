@@ -15,9 +15,9 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { respondWith } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import { findReaders, READER_KINDS, type ReaderCursor } from '../readers/readers.ts';
-import { respondWith } from './delivery-answer.ts';
 
 const QUERY = z.object({
   limit: LIMIT.optional(),

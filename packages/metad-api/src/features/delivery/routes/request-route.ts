@@ -14,17 +14,17 @@ import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/ro
 import { sorted } from '../../../core/sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
-import { explainNotEnrolled } from '../../enrollment/enrollment.ts';
-import { isOtherVm, readHolder } from '../../enrollment/tenant-rule.ts';
 import { readNetwork } from '../../networks/networks.ts';
+import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
+import { MAX_LATEST } from '../../peer-queries/peer-query.ts';
+import { explainNotEnrolled } from '../../records/enrollment.ts';
+import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
+import { REQUEST_KINDS, UNIDENTIFIED } from '../../request-log/client-record.ts';
+import { HELD_GUEST } from '../../request-log/reasons.ts';
+import { isRegistered } from '../../request-log/request-log.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { MAX_LATEST } from '../peer-queries/peer-query.ts';
 import { NOT_ENROLLED } from '../peer-queries/request-page.ts';
-import { REQUEST_KINDS, UNIDENTIFIED } from '../request-log/client-record.ts';
-import { HELD_GUEST } from '../request-log/reasons.ts';
-import { isRegistered } from '../request-log/request-log.ts';
-import { CLAIM, respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
 const STANDARD_LIMIT = 100;
 

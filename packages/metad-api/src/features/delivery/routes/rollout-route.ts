@@ -22,11 +22,11 @@ import {
   SWITCH,
   wholeNumber,
 } from '../../../core/routing/schemas.ts';
+import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import { Rollout } from '../rollout/rollout.ts';
 import { readVersionChange } from '../rollout/version-change.ts';
 import type { Scan } from '../scan/scans.ts';
-import { CLAIM, respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 

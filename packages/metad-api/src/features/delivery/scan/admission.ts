@@ -1,7 +1,7 @@
 import { networkNameOf, SESSION_MODES } from '@metad/kv-store/internal';
 import { isProxyOf, type Network, parseNetwork } from '../../networks/networks.ts';
+import { NEUTRON, type TokenAndProxy } from '../../request-log/client-record.ts';
 import { findMode, type Mode, type RecordModes, type SessionPolicy } from '../../sessions/policy.ts';
-import { NEUTRON, type TokenAndProxy } from '../request-log/client-record.ts';
 
 /**
  * The settings of sessions and networks in one state: the present one, an earlier one, or that after a previewed write.

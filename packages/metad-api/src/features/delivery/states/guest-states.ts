@@ -3,9 +3,9 @@ import type { HostStanding, StateFilter } from '../../../client/delivery-states.
 import { StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
+import { RECENT_MS } from '../../request-log/refusal.ts';
 import type { ClusterGuests } from '../peer-queries/cluster-guests.ts';
 import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
-import { RECENT_MS } from '../request-log/refusal.ts';
 import { type Failure, queryFailures } from './failures.ts';
 
 export interface StateParts {

@@ -17,7 +17,7 @@ import {
   type TenantRecord,
   tenantOfHost,
   tenantOfVm,
-} from '../tenant-rule.ts';
+} from '../../records/tenant-rule.ts';
 import { editsOf } from './next-vms.ts';
 
 // A write can give a network to another tenant through the network's settings, through a profile, or as an undo. Such a

@@ -15,11 +15,11 @@ import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { isBootRequest } from '../../boot-files/requests/unregistered-guests.ts';
 import type { Callers } from '../../callers/callers.ts';
-import { REASON_HEADER } from '../../gateways/gateway-protocol.ts';
-import type { Gateways } from '../../gateways/gateways.ts';
 import type { Networks } from '../../networks/networks.ts';
-import { enrollCommand, explainNotEnrolled } from '../enrollment.ts';
-import type { KnownVm } from '../tenant-rule.ts';
+import { enrollCommand, explainNotEnrolled } from '../../records/enrollment.ts';
+import { REASON_HEADER } from '../../records/gateway-protocol.ts';
+import type { Gateways } from '../../records/gateways.ts';
+import type { KnownVm } from '../../records/tenant-rule.ts';
 
 /** At one node, a gateway may enroll this many VMs at once, and then one per interval. */
 export const ENROLLMENT_RATE = { burst: 250, intervalMs: 1000 };

@@ -12,7 +12,7 @@ import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { refusalOf } from '../../gateways/status/refused-vms.ts';
 import { type VmLookup, vmsWithNic } from '../../gateways/status/vm-index.ts';
 import { readClient } from '../../hosts/routes/host-commands.ts';
-import { enrollCommand } from '../enrollment.ts';
+import { enrollCommand } from '../../records/enrollment.ts';
 
 const ROUTE = createRoute({
   method: 'put',

@@ -10,13 +10,13 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { inTurns, nextTurn, type Steps } from '../../../core/steps.ts';
-import { respondWith, type VersionedBody } from '../../delivery/routes/delivery-answer.ts';
-import type { GatewayAccess } from '../../gateways/gateway-access.ts';
 import { conditionOf } from '../../gateways/status/conditions.ts';
 import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { ListedVms, type ListFailure } from '../../gateways/status/inventories.ts';
 import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { CONDITION, ENROLLED } from '../../hosts/routes/host-documents.ts';
+import { respondWith, type VersionedBody } from '../../peer-queries/delivery-answer.ts';
+import type { GatewayAccess } from '../../records/gateway-access.ts';
 
 /**
  * Gateways create their lists at different moments, so a VM that moves can be missing from all of them. It would have to

@@ -13,7 +13,7 @@ import {
   type Segment,
   segmentId,
   UNASSIGNED,
-} from '../assignments.ts';
+} from '../../records/assignments.ts';
 import { formatList } from '../status/gateway-problems.ts';
 
 const MAX_REMOVED_GATEWAYS = 4000;

@@ -14,8 +14,8 @@ import {
   storedAssignments,
   unchangedAssignments,
   withVlanTag,
-} from '../assignments.ts';
-import type { GatewayAccess } from '../gateway-access.ts';
+} from '../../records/assignments.ts';
+import type { GatewayAccess } from '../../records/gateway-access.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
 import { formatList } from '../status/gateway-problems.ts';
 import type { GatewayWatch } from '../status/gateway-watch.ts';

@@ -10,8 +10,8 @@ import {
 } from '../../../client/gateway-assignments.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
-import { MAX_GATEWAY_KEYS } from '../gateway-keys.ts';
-import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../gateway-protocol.ts';
+import { MAX_GATEWAY_KEYS } from '../../records/gateway-keys.ts';
+import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../../records/gateway-protocol.ts';
 
 const MAX_PATTERNS = 16;
 const MAX_PREFERRED = 16;

@@ -5,7 +5,7 @@ import { documentAnswer } from '../../../core/manage/base/common.ts';
 import { propose, REPLAYED } from '../../../core/manage/write/write.ts';
 import { documentOf } from '../../../core/render/document.ts';
 import type { PortContext, Result } from '../../../core/routing/context.ts';
-import { revisionIn } from '../assignments.ts';
+import { revisionIn } from '../../records/assignments.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
 import { planAssignment } from './assignment-plan.ts';
 

@@ -1,7 +1,7 @@
 import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
 import type { Problem } from '../../../core/http/problem.ts';
-import { type Assignments, explainAlias, segmentId } from '../assignments.ts';
-import type { GatewayKey } from '../gateway-keys.ts';
+import { type Assignments, explainAlias, segmentId } from '../../records/assignments.ts';
+import type { GatewayKey } from '../../records/gateway-keys.ts';
 
 // A segment must not have one network in a gateway's file, and another by assignment. A VM that migrates would change its tenant.
 

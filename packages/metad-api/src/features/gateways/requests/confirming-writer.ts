@@ -4,9 +4,15 @@ import type { EventSink, ResponseWriter, Sender } from '../../../core/http/api-r
 import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
 import { STATUS_OF } from '../../../core/http/problem.ts';
 import type { Caller } from '../../../core/view/caller.ts';
-import { type Holder, isOtherVm } from '../../enrollment/tenant-rule.ts';
-import { HOST_HEADER, MARK_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../gateway-protocol.ts';
-import type { Gateways } from '../gateways.ts';
+import {
+  HOST_HEADER,
+  MARK_HEADER,
+  NIC_HEADER,
+  SEGMENT_HEADER,
+  SINCE_HEADER,
+} from '../../records/gateway-protocol.ts';
+import type { Gateways } from '../../records/gateways.ts';
+import { type Holder, isOtherVm } from '../../records/tenant-rule.ts';
 
 const OPEN = { status: 200, headers: {} };
 

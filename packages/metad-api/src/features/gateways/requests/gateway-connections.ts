@@ -5,7 +5,7 @@ import { markAsGateway } from '../../../core/http/connection-key.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import type { Gateways } from '../gateways.ts';
+import type { Gateways } from '../../records/gateways.ts';
 
 /** How often expiry is polled. It is not scheduled, because keys expire by the cluster's time, which can jump. */
 const SWEEP_EVERY_MS = 1000;

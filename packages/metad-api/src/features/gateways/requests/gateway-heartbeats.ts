@@ -2,8 +2,8 @@ import type { ApiRequest, EventSink } from '../../../core/http/api-request.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import type { GatewayAccess } from '../gateway-access.ts';
-import type { Gateways } from '../gateways.ts';
+import type { GatewayAccess } from '../../records/gateway-access.ts';
+import type { Gateways } from '../../records/gateways.ts';
 import type { GatewayContacts } from '../status/gateway-contacts.ts';
 import type { Inventories } from '../status/inventories.ts';
 

@@ -14,7 +14,7 @@ import { gatewayKeyOf } from '../../../core/http/connection-key.ts';
 import { REQUEST_ID_HEADER } from '../../../core/http/headers.ts';
 import { NodeSink, sendBody } from '../../../core/http/node-http.ts';
 import { paced, UNPACED_BYTES } from '../../../core/http/paced-stream.ts';
-import { DRAINING_HEADER, NIC_HEADER } from '../gateway-protocol.ts';
+import { DRAINING_HEADER, NIC_HEADER } from '../../records/gateway-protocol.ts';
 
 /** One request on the HTTP/2 connection of a gateway. */
 export interface GatewayStream {

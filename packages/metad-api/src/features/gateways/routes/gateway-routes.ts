@@ -32,6 +32,17 @@ import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/
 import { compareUtf8 } from '../../../core/sort.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { readNetwork } from '../../networks/networks.ts';
+import {
+  fingerprintOf,
+  type GatewayKey,
+  gatewayFlag,
+  gatewayKeysIn,
+  hasExpired,
+  MAX_GATEWAY_KEYS,
+  revocationOf,
+  storedGatewayKey,
+} from '../../records/gateway-keys.ts';
+import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../../records/gateway-protocol.ts';
 import { noGateway } from '../assignments/assignment-plan.ts';
 import {
   ASSIGNED_NETWORK,
@@ -43,17 +54,6 @@ import {
 import { AssignmentWriter } from '../assignments/assignment-writer.ts';
 import { disruptionsOfKey, disruptionsOfRevocation } from '../assignments/disruptions.ts';
 import { findTakenByAssignment } from '../assignments/own-segments.ts';
-import {
-  fingerprintOf,
-  type GatewayKey,
-  gatewayFlag,
-  gatewayKeysIn,
-  hasExpired,
-  MAX_GATEWAY_KEYS,
-  revocationOf,
-  storedGatewayKey,
-} from '../gateway-keys.ts';
-import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../gateway-protocol.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
 import { formatList } from '../status/gateway-problems.ts';
 

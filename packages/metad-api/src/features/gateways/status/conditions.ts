@@ -9,8 +9,8 @@ import {
 } from '@metad/kv-store/internal';
 import type { HostCondition } from '../../../client/delivery-vms.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
-import { isServed, tenantOfHost } from '../../enrollment/tenant-rule.ts';
 import { readNetwork } from '../../networks/networks.ts';
+import { isServed, tenantOfHost } from '../../records/tenant-rule.ts';
 import { type Diagnosis, describeCondition } from './condition-messages.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
 

@@ -1,7 +1,7 @@
 import type { HostRecord } from '@metad/kv-store/internal';
 import { Groups } from '../../../core/compact-set.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import type { GatewayAccess } from '../gateway-access.ts';
+import type { GatewayAccess } from '../../records/gateway-access.ts';
 import { type GatewayReport, readReport, type ServedNic, shortened, textOf } from './gateway-report.ts';
 import { type SeenVm, VmIndex } from './vm-index.ts';
 

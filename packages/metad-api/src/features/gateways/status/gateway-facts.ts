@@ -1,7 +1,7 @@
 import type { StateView } from '@metad/kv-store';
 import type { EnrolledCounts } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../../client/managed-gateways.ts';
-import { isOtherVm, readHolder } from '../../enrollment/tenant-rule.ts';
+import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { refusalOf } from './refused-vms.ts';

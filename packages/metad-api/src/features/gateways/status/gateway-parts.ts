@@ -1,6 +1,6 @@
 import type { ManageParts } from '../../../core/manage/base/common.ts';
 import type { Networks } from '../../networks/networks.ts';
-import type { Gateways } from '../gateways.ts';
+import type { Gateways } from '../../records/gateways.ts';
 import type { GatewayContacts } from './gateway-contacts.ts';
 import type { GatewayWatch } from './gateway-watch.ts';
 import type { Inventories } from './inventories.ts';

@@ -3,16 +3,11 @@ import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import { isInvited, type Replica } from '../../../core/replica.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import { MALFORMED_ANSWER, type PageResult, queryPages } from '../../delivery/peer-queries/paging.ts';
-import { parseWithSchema } from '../../delivery/peer-queries/parse-json.ts';
-import {
-  COUNT,
-  type GatewayQuery,
-  MAX_CONTESTED_NICS,
-  NAME,
-} from '../../delivery/peer-queries/peer-query.ts';
-import type { GatewayAccess } from '../gateway-access.ts';
-import type { Gateways } from '../gateways.ts';
+import { MALFORMED_ANSWER, type PageResult, queryPages } from '../../peer-queries/paging.ts';
+import { parseWithSchema } from '../../peer-queries/parse-json.ts';
+import { COUNT, type GatewayQuery, MAX_CONTESTED_NICS, NAME } from '../../peer-queries/peer-query.ts';
+import type { GatewayAccess } from '../../records/gateway-access.ts';
+import type { Gateways } from '../../records/gateways.ts';
 import {
   type GatewayContacts,
   type GatewayEndpoint,

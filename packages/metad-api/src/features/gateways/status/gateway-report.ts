@@ -2,11 +2,11 @@ import { z } from 'zod';
 import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
 import { MAX_SEGMENTS } from '../../../client/gateway-assignments.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
-import { parseWithSchema } from '../../delivery/peer-queries/parse-json.ts';
-import { MAX_MARK_LENGTH } from '../../enrollment/tenant-mark.ts';
-import type { GatewayAccess } from '../gateway-access.ts';
-import { MAC, MAX_VM_NAME_BYTES, PROOF, UUID } from '../gateway-protocol.ts';
-import { MAX_ITEMS_PER_VM, readNic } from '../gateways.ts';
+import { parseWithSchema } from '../../peer-queries/parse-json.ts';
+import type { GatewayAccess } from '../../records/gateway-access.ts';
+import { MAC, MAX_VM_NAME_BYTES, PROOF, UUID } from '../../records/gateway-protocol.ts';
+import { MAX_ITEMS_PER_VM, readNic } from '../../records/gateways.ts';
+import { MAX_MARK_LENGTH } from '../../records/tenant-mark.ts';
 
 // Parses the report that a gateway, the metadata proxy on a hypervisor, sends to the nodes: its VMs' NICs, and its
 // warnings. All its texts are untrusted. integrations/gateway/relay/report.go writes it.

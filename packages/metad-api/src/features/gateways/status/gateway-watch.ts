@@ -12,14 +12,14 @@ import type { Freshness } from '../../../core/read/freshness.ts';
 import { clusterTimeOf, isInvited } from '../../../core/replica.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import { stepwise } from '../../../core/steps.ts';
-import { type Assignee, revisionIn, segmentId, UNASSIGNED } from '../assignments.ts';
+import { type Assignee, revisionIn, segmentId, UNASSIGNED } from '../../records/assignments.ts';
 import {
   type GatewayFlags,
   gatewayFlag,
   gatewayFlagsIn,
   gatewayKeysIn,
   hasHadGateways,
-} from '../gateway-keys.ts';
+} from '../../records/gateway-keys.ts';
 import type { GatewayEndpoint } from './gateway-contacts.ts';
 import { detailsOf, summaryOf } from './gateway-facts.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';

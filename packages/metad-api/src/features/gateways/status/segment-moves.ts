@@ -3,7 +3,7 @@ import { tenantOfNetwork } from '@metad/kv-store/internal';
 import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
 import { lostNetworksInText } from '../../../client/older-nodes.ts';
 import { quote } from '../../../core/render/quote.ts';
-import { segmentId } from '../assignments.ts';
+import { segmentId } from '../../records/assignments.ts';
 import type { GatewayReport } from './gateway-report.ts';
 
 /**

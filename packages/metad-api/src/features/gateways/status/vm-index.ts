@@ -1,8 +1,8 @@
 import type { DriveState } from '../../../client/delivery-vms.ts';
 import { Groups } from '../../../core/compact-set.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
-import type { KnownVm } from '../../enrollment/tenant-rule.ts';
-import { MAX_ITEMS_PER_VM } from '../gateways.ts';
+import { MAX_ITEMS_PER_VM } from '../../records/gateways.ts';
+import type { KnownVm } from '../../records/tenant-rule.ts';
 import type { GatewayReport, ListedVm } from './gateway-report.ts';
 
 /** A VM that a hypervisor has. Unless it runs, it has no `nics`. */

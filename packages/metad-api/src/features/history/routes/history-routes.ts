@@ -31,11 +31,11 @@ import {
   type ShapeOf,
   SWITCH,
 } from '../../../core/routing/schemas.ts';
-import { previewOf } from '../../previews/preview.ts';
 import { CHANGE, RECORDS } from '../changes.ts';
 import { readDiff, readDiffCursor } from '../diff.ts';
 import { readHistoryPage } from '../history-page.ts';
 import { findHistoryLack, HISTORY_TREES, readScope } from '../history-scope.ts';
+import { previewOf } from '../preview.ts';
 
 const STANDARD_PAGE = 100;
 export const MAX_LIMIT = 1000;

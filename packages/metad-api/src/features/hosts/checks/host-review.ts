@@ -14,9 +14,9 @@ import {
 import { type Checked, detailed, ok, type Problem, refuse } from '../../../core/http/problem.ts';
 import { areSameFiles, WrittenFiles } from '../../boot-files/checks/written-files.ts';
 import { readMetaData } from '../../boot-files/files/meta-data.ts';
-import { UUID } from '../../gateways/gateway-protocol.ts';
 import { replacesData } from '../../isolation/isolation-warnings.ts';
 import { findSessionProblem, readNetwork } from '../../networks/networks.ts';
+import { UUID } from '../../records/gateway-protocol.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
 
 interface ReviewedWrite {

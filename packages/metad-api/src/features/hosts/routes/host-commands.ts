@@ -31,10 +31,10 @@ import { isJsonObject, type JsonValue } from '../../../core/routing/json-body.ts
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { readMetaData } from '../../boot-files/files/meta-data.ts';
-import { PROOF, UUID } from '../../gateways/gateway-protocol.ts';
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
 import { PROFILE } from '../../networks/networks.ts';
-import { describedMembers, MEMBER_SCHEMAS } from '../member-schemas.ts';
+import { PROOF, UUID } from '../../records/gateway-protocol.ts';
+import { describedMembers, MEMBER_SCHEMAS } from '../../records/member-schemas.ts';
 
 // Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too. A host is the
 // record of a virtual or physical machine: its addresses, their mapping and rules, and its boot files for cloud-init.

@@ -29,7 +29,7 @@ import { profileFilesOf } from '../../boot-files/boot-files.ts';
 import { conditionOf } from '../../gateways/status/conditions.ts';
 import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
-import { describedMembers } from '../member-schemas.ts';
+import { describedMembers } from '../../records/member-schemas.ts';
 
 // Builds the documents of hosts, and of addresses without a host, for responses. Each address has a grant: a mapping
 // with its rules. A host's document shows the grant of its first address, and under `differs` the grants that are not

@@ -51,11 +51,11 @@ import { findFileWarnings, namingProfile } from '../../boot-files/checks/file-wa
 import { warningsOfForeignNics } from '../../boot-files/network/nics.ts';
 import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
 import { readStep } from '../../delivery/states/host-scan.ts';
-import { isVmFoundBy } from '../../enrollment/enrollment.ts';
 import { hasVmNamed } from '../../gateways/status/conditions.ts';
 import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { findEarlierFile } from '../../history/earlier-files.ts';
 import { PROFILE } from '../../networks/networks.ts';
+import { isVmFoundBy } from '../../records/enrollment.ts';
 import { CLIENT, HOST, HostReader } from './host-documents.ts';
 
 export const MAX_SEARCH_CHARACTERS = 1024;

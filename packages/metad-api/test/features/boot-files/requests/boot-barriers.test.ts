@@ -1,7 +1,7 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { describe, expect, test, vi } from 'vitest';
 import { DEFAULT_METAD_SETTINGS } from '../../../../src/core/settings.ts';
-import { NIC_HEADER, UUID_HEADER } from '../../../../src/features/gateways/gateway-protocol.ts';
+import { NIC_HEADER, UUID_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { FIRST_BOOTS } from '../../../support/cloud-init-requests.ts';
 import { GatewayCluster } from '../../../support/gateway-cluster.ts';
 import { TestNode } from '../../../support/test-node.ts';

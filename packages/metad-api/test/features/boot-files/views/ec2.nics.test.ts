@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { MACS_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import { GUEST_ADDRESS_HEADER, NIC_HEADER } from '../../../../src/features/gateways/gateway-protocol.ts';
+import { GUEST_ADDRESS_HEADER, NIC_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { addGateway } from '../../../support/test-gateway.ts';
 import { TestNode } from '../../../support/test-node.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Replica } from '../../../../src/core/replica.ts';
-import { REQUEST_LIMITS } from '../../../../src/features/delivery/request-log/quota.ts';
+import { REQUEST_LIMITS } from '../../../../src/features/request-log/quota.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 

@@ -1,11 +1,8 @@
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import type { Replica } from '../../../../src/core/replica.ts';
-import { noteClaim } from '../../../../src/features/delivery/request-log/claims.ts';
-import {
-  MAX_EARLIER_VERSIONS,
-  PathEntry,
-} from '../../../../src/features/delivery/request-log/client-record.ts';
+import { noteClaim } from '../../../../src/features/request-log/claims.ts';
+import { MAX_EARLIER_VERSIONS, PathEntry } from '../../../../src/features/request-log/client-record.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { settle, versionOf } from '../../../support/test-node.ts';
 

@@ -2,7 +2,7 @@ import { type ContentCommand, isAtOrBelow, type Operations, type Version, writeO
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/effort.ts';
-import { REQUEST_LIMITS } from '../../../../src/features/delivery/request-log/quota.ts';
+import { REQUEST_LIMITS } from '../../../../src/features/request-log/quota.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';
 import { ModelGuests, markOf } from '../../../support/model-guests.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';

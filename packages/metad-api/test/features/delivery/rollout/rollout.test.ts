@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import type { Replica } from '../../../../src/core/replica.ts';
-import { REQUEST_LIMITS } from '../../../../src/features/delivery/request-log/quota.ts';
+import { REQUEST_LIMITS } from '../../../../src/features/request-log/quota.ts';
 import { ObservedNode, sentBy } from '../../../support/observed-nodes.ts';
 import { settle } from '../../../support/test-node.ts';
 import { TestStream } from '../../../support/test-stream.ts';

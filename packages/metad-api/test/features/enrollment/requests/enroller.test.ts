@@ -3,8 +3,8 @@ import { ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../../../test/wait-for.ts';
 import { UNREGISTERED_HEADER } from '../../../../src/core/http/headers.ts';
-import { MAX_TEXT_CHARACTERS } from '../../../../src/features/delivery/request-log/recorder.ts';
 import { ENROLLMENT_RATE } from '../../../../src/features/enrollment/requests/enroller.ts';
+import { MAX_TEXT_CHARACTERS } from '../../../../src/features/request-log/recorder.ts';
 import {
   type Asking,
   EnrollingCluster,

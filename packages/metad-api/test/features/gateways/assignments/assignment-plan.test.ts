@@ -1,8 +1,8 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import { MAX_SEGMENTS } from '../../../../src/client/gateway-assignments.ts';
-import { storedGatewayKey } from '../../../../src/features/gateways/gateway-keys.ts';
-import { QUERY_HEADER } from '../../../../src/features/gateways/gateway-protocol.ts';
+import { storedGatewayKey } from '../../../../src/features/records/gateway-keys.ts';
+import { QUERY_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { AssigningCluster, MAC } from '../../../support/assigning-cluster.ts';
 import { LEARNER, NODES, TICK_MS } from '../../../support/gateway-cluster.ts';
 import { newGatewayKey } from '../../../support/gateway-node.ts';

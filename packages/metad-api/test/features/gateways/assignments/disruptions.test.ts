@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AssignedNetwork } from '../../../../src/client/gateway-assignments.ts';
-import { UUID_HEADER } from '../../../../src/features/gateways/gateway-protocol.ts';
+import { UUID_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { AssigningCluster, MAC } from '../../../support/assigning-cluster.ts';
 import { TICK_MS } from '../../../support/gateway-cluster.ts';
 import { newGatewayKey } from '../../../support/gateway-node.ts';

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Freshness } from '../../../../src/core/read/freshness.ts';
-import { QUERY_HEADER } from '../../../../src/features/gateways/gateway-protocol.ts';
+import { QUERY_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { GatewayCluster } from '../../../support/gateway-cluster.ts';
 import { settle } from '../../../support/test-node.ts';
 

@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import type { RosterPage } from '../../../../src/client/delivery-states.ts';
-import { storedGatewayKey } from '../../../../src/features/gateways/gateway-keys.ts';
+import { storedGatewayKey } from '../../../../src/features/records/gateway-keys.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { addGateway, connectGateway, guideVm, VM_UUID } from '../../../support/test-gateway.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { RosterPage } from '../../../../src/client/delivery-states.ts';
-import { restoredGatewayKeys } from '../../../../src/features/gateways/gateway-keys.ts';
+import { restoredGatewayKeys } from '../../../../src/features/records/gateway-keys.ts';
 import { GatewayCluster, LEARNER, NODES, TICK_MS } from '../../../support/gateway-cluster.ts';
 import { guideVm, HEALTHY, VM_UUID } from '../../../support/test-gateway.ts';
 import { askManage } from '../../../support/test-node.ts';
