@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { complete } from '../../packages/cluster-api/src/tools/metadctl/completion/completion-candidates.ts';
 import { buildProgram } from '../../packages/cluster-api/src/tools/metadctl/program.ts';
-import { complete } from '../../packages/cluster-api/src/tools/metadctl/setup/completion-candidates.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { metadctl, metadctlOk, metadctlWith } from '../harness/metadctl.ts';
 

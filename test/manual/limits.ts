@@ -237,7 +237,7 @@ const LOAD: readonly Row[] = [
   ],
   [
     'log entries buffered while a node awaits repair',
-    size('cluster-api/server/node/comparisons/repair', 'MAX_WAITING_BYTES'),
+    size('cluster-api/server/node/integrity/repair', 'MAX_WAITING_BYTES'),
     '[the node is quarantined](incidents.md#a-quarantined-node)',
   ],
 ];

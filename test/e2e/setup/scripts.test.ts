@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { commandOf } from '../../../packages/cluster-api/src/tools/metadctl/bootstrap/machine.ts';
+import { commandOf } from '../../../packages/cluster-api/src/tools/metadctl/setup/machine.ts';
 import { ROOT } from '../../parts.ts';
 import { skipFor } from '../../skips.ts';
 

@@ -4,11 +4,11 @@ import { CallRouter } from '../../../packages/cluster-api/src/server/node/calls/
 import { FeatureLevels } from '../../../packages/cluster-api/src/server/node/calls/feature-levels.ts';
 import { LeaderCalls } from '../../../packages/cluster-api/src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../packages/cluster-api/src/server/node/calls/state-quota.ts';
-import { DataChecks } from '../../../packages/cluster-api/src/server/node/comparisons/data-checks.ts';
 import { Node } from '../../../packages/cluster-api/src/server/node/consensus/node.ts';
 import type { NodeOptions } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
 import type { DiskSpace } from '../../../packages/cluster-api/src/server/node/disk/disk-reserve.ts';
 import { DiskWatch, MemberDisks } from '../../../packages/cluster-api/src/server/node/disk/disk-watch.ts';
+import { DataChecks } from '../../../packages/cluster-api/src/server/node/integrity/data-checks.ts';
 import { TransferPolicy } from '../../../packages/cluster-api/src/server/node/leadership/transfer-policy.ts';
 import { VoterConditions } from '../../../packages/cluster-api/src/server/node/leadership/voter-conditions.ts';
 import { Admissions } from '../../../packages/cluster-api/src/server/node/learners/admissions.ts';

@@ -1,12 +1,12 @@
+import type { ClusterRecord, RecordedNode } from '../../src/tools/metadctl/access/cluster-record.ts';
 import {
   addressesIn,
   addressesNamedBy,
   isRelated,
   type NodeFacts,
   type Survey,
-} from '../../src/tools/metadctl/maintenance/plans/facts.ts';
-import { BLANK } from '../../src/tools/metadctl/maintenance/read-machine.ts';
-import type { ClusterRecord, RecordedNode } from '../../src/tools/metadctl/setup/cluster-record.ts';
+} from '../../src/tools/metadctl/cluster/plans/facts.ts';
+import { BLANK } from '../../src/tools/metadctl/cluster/read-machine.ts';
 
 // Machines as they really are, and the part of that truth which a survey sees.
 

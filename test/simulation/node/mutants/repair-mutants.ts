@@ -5,28 +5,28 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
   {
     name: 'copy-is-a-witness',
     story: 'A damaged leader and its unconfirmed copy outvote the only intact voter.',
-    file: 'comparisons/verdict.ts',
+    file: 'integrity/verdict.ts',
     edits: [{ from: ' && (report.copyOf === null || report.copyOf === against)', to: '' }],
     seed: 15,
   },
   {
     name: 'note-after-install',
     story: 'An unconfirmed copy is noted after it is installed. A crash in between makes a witness of it.',
-    file: 'comparisons/data-checks.ts',
+    file: 'integrity/data-checks.ts',
     edits: [{ from: '!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile)', to: 'false' }],
   },
   {
     name: 'note-names-next-source',
     story:
       'A copy of one node is noted as a copy of the next before that is installed. After a crash it testifies against the wrong node.',
-    file: 'comparisons/data-checks.ts',
+    file: 'integrity/data-checks.ts',
     edits: [{ from: 'before === null || before === from', to: 'true' }],
     seed: 27,
   },
   {
     name: 'dispute-confirms-snapshot',
     story: 'Any comparison confirms the rows of a snapshot, whatever its result.',
-    file: 'comparisons/data-checks.ts',
+    file: 'integrity/data-checks.ts',
     edits: [
       { from: "own === 'agrees' ? (round?.verdict.agreeing ?? []) : []", to: 'round ? [node.id] : []' },
     ],
@@ -35,7 +35,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
   {
     name: 'hash-after-apply',
     story: 'Applying goes on before the thread has begun to read, so the nodes hash different versions.',
-    file: 'comparisons/comparisons.ts',
+    file: 'integrity/comparisons.ts',
     edits: [{ from: 'return pinned;', to: 'return Promise.resolve();' }],
     seed: 16,
   },
@@ -43,14 +43,14 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     name: 'missed-comparison-awaited',
     story:
       'A node says nothing about a comparison that it has skipped. The next one waits for it, and so does a snapshot.',
-    file: 'comparisons/comparisons.ts',
+    file: 'integrity/comparisons.ts',
     edits: [{ from: 'this.#reportIfMissed();', to: '' }],
     seed: 187,
   },
   {
     name: 'repair-bypasses-log',
     story: 'A repair is adopted although the log lacks its last entry, or that entry is not committed here.',
-    file: 'comparisons/data-checks.ts',
+    file: 'integrity/data-checks.ts',
     edits: [
       {
         from: '    install();\n',
@@ -87,14 +87,14 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
   {
     name: 'drift-ignored',
     story: 'Versions that differ at one index start no comparison, so conditional writes go on to differ.',
-    file: 'comparisons/drift-check.ts',
+    file: 'integrity/drift-check.ts',
     edits: [{ from: 'own === theirs', to: 'true' }],
     seed: 115,
   },
   {
     name: 'drift-checked-once',
     story: 'A disputed drift is not checked again when a new voter could decide which rows are right.',
-    file: 'comparisons/drift-check.ts',
+    file: 'integrity/drift-check.ts',
     edits: [
       { from: 'this.#drifted.get(peer) !== this.#options.votersKey()', to: '!this.#drifted.has(peer)' },
     ],
@@ -104,7 +104,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     name: 'snapshot-hides-damage',
     story:
       "Raft's snapshot repairs a node before the node has reported its damage, so the version is not renewed.",
-    file: 'comparisons/data-checks.ts',
+    file: 'integrity/data-checks.ts',
     edits: [{ from: 'if (store.damage !== null) this.repair.request();', to: '' }],
     scenario: 'a damaged node gets a snapshot right after a partition',
   },
@@ -112,21 +112,21 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     name: 'renewal-only-in-memory',
     story:
       'The leader repairs a node before it has renewed the version, and then forgets the renewal in a restart.',
-    file: 'comparisons/renewal.ts',
+    file: 'integrity/renewal.ts',
     edits: [{ from: 'store.setOwesRenewal(true);', to: '' }],
     scenario: 'all nodes restart before the version is renewed',
   },
   {
     name: 'no-renewal',
     story: 'A repair makes no new version, so guests keep the wrong values that they have read.',
-    file: 'comparisons/data-checks.ts',
+    file: 'integrity/data-checks.ts',
     edits: [{ from: 'frame.atLeast)) this.#renewal.noteDamaged(from)', to: 'frame.atLeast)) null' }],
     seed: 7,
   },
   {
     name: 'repair-asked-once',
     story: 'A node asks for its repair only once, so a lost request leaves it without a state.',
-    file: 'comparisons/repair.ts',
+    file: 'integrity/repair.ts',
     edits: [{ from: 'runtime.every(ASK_INTERVAL_MS, () => this.#ask(objection))', to: 'null' }],
     seed: 7,
   },

@@ -1,8 +1,8 @@
 import type { Logger } from 'pino';
 import type { CallRouter } from '../node/calls/call-router.ts';
 import type { DigestCheck } from '../node/checks/digest-check.ts';
-import type { DataChecks } from '../node/comparisons/data-checks.ts';
 import type { Node } from '../node/consensus/node.ts';
+import type { DataChecks } from '../node/integrity/data-checks.ts';
 import { writeQuarantine } from '../node/membership/data-directory.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { TcpTransport } from '../peers/tcp-transport.ts';

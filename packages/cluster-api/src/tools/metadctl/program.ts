@@ -1,15 +1,19 @@
 import { Command, Help } from 'commander';
 import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
+import { certCommand } from './access/cert.ts';
+import { contextCommand } from './access/context.ts';
+import { tokenCommand } from './access/token.ts';
+import { eraseCommand } from './admin/erase.ts';
+import { foundCommand } from './admin/found.ts';
+import { checkCommand } from './admin/health.ts';
+import { memberCommand } from './admin/member.ts';
+import { statusCommand } from './admin/status.ts';
+import { transferLeaderCommand } from './admin/transfer-leader.ts';
 import { applyCommand, exportCommand } from './apply/apply-commands.ts';
 import { BACKUP_COMMANDS } from './backups/backup-commands.ts';
-import { initCommand, setupCommand } from './bootstrap/commands.ts';
-import { eraseCommand } from './cluster/erase.ts';
-import { foundCommand } from './cluster/found.ts';
-import { checkCommand } from './cluster/health.ts';
-import { memberCommand } from './cluster/member.ts';
-import { statusCommand } from './cluster/status.ts';
-import { transferLeaderCommand } from './cluster/transfer-leader.ts';
+import { clusterCommand, updatingKeys, warningOfRestore } from './cluster/commands.ts';
+import { completeCommand, completionCommand } from './completion/completion.ts';
 import { DATA_COMMANDS } from './data/data-commands.ts';
 import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
@@ -26,14 +30,10 @@ import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
-import { clusterCommand, updatingKeys, warningOfRestore } from './maintenance/commands.ts';
 import { networkCommand } from './networks/network.ts';
 import { rangeCommand } from './networks/range.ts';
 import { profileCommand } from './profiles/profile-command.ts';
-import { certCommand } from './setup/cert.ts';
-import { completeCommand, completionCommand } from './setup/completion.ts';
-import { contextCommand } from './setup/context.ts';
-import { tokenCommand } from './setup/token.ts';
+import { initCommand, setupCommand } from './setup/commands.ts';
 
 /** The commands by their heading in the help, and by their name. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramOptions) => Command>>>> = {

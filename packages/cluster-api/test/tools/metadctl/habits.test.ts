@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { runCommandLine } from '../../../src/tools/metadctl/command-line.ts';
+import { complete } from '../../../src/tools/metadctl/completion/completion-candidates.ts';
 import {
   splitLeadingOptions,
   withOptions,
@@ -7,7 +8,6 @@ import {
   withOwnVerb,
 } from '../../../src/tools/metadctl/habits.ts';
 import { buildProgram } from '../../../src/tools/metadctl/program.ts';
-import { complete } from '../../../src/tools/metadctl/setup/completion-candidates.ts';
 
 const OPTIONS = { print: () => undefined, interruption: () => AbortSignal.abort() };
 const program = buildProgram(OPTIONS);

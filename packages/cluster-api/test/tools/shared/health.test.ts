@@ -1,8 +1,8 @@
 import type { ClusterStatus, ComparedNode, Comparison, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
-import { MemberChanges } from '../../../src/tools/metadctl/cluster/member-changes.ts';
-import { formatStatus } from '../../../src/tools/metadctl/cluster/status-output.ts';
-import { isHealthy } from '../../../src/tools/metadctl/maintenance/known-cluster.ts';
+import { MemberChanges } from '../../../src/tools/metadctl/admin/member-changes.ts';
+import { formatStatus } from '../../../src/tools/metadctl/admin/status-output.ts';
+import { isHealthy } from '../../../src/tools/metadctl/cluster/known-cluster.ts';
 import { toleranceAmong, viewOf } from '../../../src/tools/shared/cluster-view.ts';
 import { testCluster, warningsOf } from '../../../src/tools/shared/health.ts';
 

@@ -1,6 +1,6 @@
 import type { ClusterStatus, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
-import { formatStatus } from '../../../src/tools/metadctl/cluster/status-output.ts';
+import { formatStatus } from '../../../src/tools/metadctl/admin/status-output.ts';
 import { type ClusterView, viewOf } from '../../../src/tools/shared/cluster-view.ts';
 import { testCluster, warningsOf } from '../../../src/tools/shared/health.ts';
 import { isCatchingUp } from '../../../src/tools/shared/invited-learner-checks.ts';

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
-import { DamagedStateError } from '../../node/comparisons/data-checks.ts';
+import { DamagedStateError } from '../../node/integrity/data-checks.ts';
 import type { Confirm } from '../../node/snapshots/builds.ts';
 
 export interface OpenBackup {

@@ -10,7 +10,7 @@ import { gatewayAddressOf } from '../../config/manage-address.ts';
 import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
-import { mayComeFrom } from '../../node/comparisons/errors.ts';
+import { mayComeFrom } from '../../node/integrity/errors.ts';
 import { Signer } from '../../node/signing/signer.ts';
 import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
