@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ARCHITECTURES, VERSION } from '../../release/workspace.mjs';
-import { cloneInto, projectFolder, runIn } from '../harness/checkout.ts';
-import { RELEASE } from './shell.ts';
+import { ARCHITECTURES, VERSION } from '../../../release/workspace.mjs';
+import { cloneInto, projectFolder, runIn } from '../../harness/checkout.ts';
+import { RELEASE } from '../shell.ts';
 
 test('a later build in another folder has the same checksums', async () => {
   const folder = projectFolder();
