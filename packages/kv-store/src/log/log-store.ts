@@ -350,7 +350,9 @@ export class LogStore implements LogReader {
 
   /** Runs a checkpoint of SQLite's write-ahead log, unless a sync is running. Throws `full` if the file cannot grow. */
   moveLog(): void {
-    this.#wal.checkpoint();
+    // If the write-ahead log was deleted, the next start must accept the main file alone.
+    if (this.findDeletedFile() === null) this.#wal.checkpoint();
+    else this.#wal.checkpoint(false);
   }
 
   /** Reads the whole file. Throws a StoreError if it is damaged. */

@@ -81,9 +81,9 @@ export class LogWal {
   }
 
   /** After a failed checkpoint, the flag stays in the WAL, so that repeated attempts do not fill that file. */
-  checkpoint(): void {
+  checkpoint(needsWal = this.#keepsFlag): void {
     if (this.#sync.isRunning) return;
-    if (this.#keepsFlag) unlessFull(() => this.#error.attempt(() => this.#setFlag(true)), undefined);
+    unlessFull(() => this.#error.attempt(() => this.#setFlag(needsWal)), undefined);
     this.#error.attempt(() => this.#checkpoints.run());
     unlessFull(() => this.#error.attempt(() => this.#setFlag(false)), undefined);
   }
