@@ -23,12 +23,19 @@ components:
     ec2Session: { type: apiKey, in: header, name: X-aws-ec2-metadata-token }
 
   schemas:
+    # The recursion is in an object, because openapi-python-client cannot read a union that refers to itself.
+    Tree:
+      description: Values by their names
+      type: object
+      additionalProperties:
+        anyOf:
+          - type: string
+          - $ref: "#/components/schemas/Tree"
     Value:
       description: A string, or a tree of strings
       anyOf:
         - type: string
-        - type: object
-          additionalProperties: { $ref: "#/components/schemas/Value" }
+        - $ref: "#/components/schemas/Tree"
     Envelope:
       description: The response body if the request has `envelope=true`, or if it has `patch=true` and gets the whole value
       type: object
@@ -229,15 +236,16 @@ components:
       "200":
         description: The data that the client may read. An event stream sends a `state` event when it opens, and after each change
         headers: *readHeaders
+        # Generated clients parse the first media type, so it must be the default of `Accept`.
         content:
-          text/plain: *string
-          text/event-stream: *string
           application/json:
             schema:
               anyOf:
                 - $ref: "#/components/schemas/Envelope"
-                - $ref: "#/components/schemas/Value"
                 - $ref: "#/components/schemas/PatchEnvelope"
+                - $ref: "#/components/schemas/Value"
+          text/plain: *string
+          text/event-stream: *string
           application/yaml:
             schema: { $ref: "#/components/schemas/Value" }
       "304":
@@ -251,12 +259,12 @@ components:
         description: The path does not exist, or the client may not read it
         headers: *readHeaders
         content:
-          text/plain: *string
           application/json:
             schema:
               anyOf:
                 - $ref: "#/components/schemas/Envelope"
                 - $ref: "#/components/schemas/NotFound"
+          text/plain: *string
           application/yaml:
             schema: { $ref: "#/components/schemas/NotFound" }
       "429":

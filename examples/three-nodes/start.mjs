@@ -17,13 +17,15 @@ import { ClusterError, HOST, NodeProcess, planNodes } from './node-process.mjs';
 import { readOptions, USAGE, UsageError } from './options.mjs';
 import { overview } from './overview.mjs';
 import { unusablePorts } from './ports.mjs';
-import { loadSampleIfEmpty, SampleError } from './sample.mjs';
+import { bootSampleHosts, loadSampleIfEmpty, SampleError } from './sample.mjs';
 
 const DEFAULT_DATA_DIR = fileURLToPath(new URL('../../.metad', import.meta.url));
 /** The time to wait for the other nodes once a majority is ready. */
 const LATE_MS = 5_000;
 const READY_TIMEOUT_MS = 60_000;
 const READY_POLL_MS = 100;
+/** npm and pnpm forward the signal of a Ctrl-C, so it arrives twice within this time. */
+const SAME_SIGNAL_MS = 2_000;
 
 const say = (text) => process.stdout.write(`${text}\n`);
 const complain = (text) => process.stderr.write(`${text}\n`);
@@ -61,6 +63,7 @@ async function run(nodes, options, signal) {
   if (signal.aborted) return;
   const reported = Promise.all(nodes.map((node) => reportEnd(node, signal)));
   const sampled = options.sample && (await loadSampleIfEmpty(`http://${HOST}:${ready[0].plan.ports.manage}`));
+  if (sampled) await bootSampleHosts(`http://${HOST}:${ready[0].plan.ports.metadata}`);
   const leader = await currentLeader(nodes);
   if (signal.aborted) return;
   noteLeader(leader);
@@ -149,11 +152,13 @@ function ignoreClosedOutput() {
   }
 }
 
-/** The first signal stops all nodes, and a second one kills them. */
+/** The first signal stops all nodes, and a later one kills them. */
 function stopOnSignals(stopping, nodes) {
+  let firstAt;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.on(signal, () => {
-      if (stopping.signal.aborted) for (const node of nodes) node.kill();
+      firstAt ??= performance.now();
+      if (performance.now() - firstAt > SAME_SIGNAL_MS) for (const node of nodes) node.kill();
       stopping.abort();
     });
   }

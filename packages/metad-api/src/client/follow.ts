@@ -7,12 +7,13 @@ import {
   unusable,
 } from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
+import { check, checkOptions, FLAG, FUNCTION, TEXT, VERSION } from './checks.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { type ChangePage, type HistoryTree, isChangePage } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import { pause, type RingNode } from './node-ring.ts';
-import type { WatchOptions } from './watch.ts';
+import { placeOf, type WatchOptions } from './watch.ts';
 
 export interface FollowOptions extends Pick<WatchOptions, 'signal' | 'onFailure'> {
   /**
@@ -47,8 +48,9 @@ const ATTEMPT_MS = 20_000;
 export async function* follow(
   connection: Connection,
   path: string,
-  options: FollowOptions,
+  given: FollowOptions,
 ): AsyncGenerator<FollowEvent, void, undefined> {
+  const options = checkOptions(given, { from: VERSION, partial: FLAG, onFailure: FUNCTION });
   const isEnded = () => connection.signals(options.signal).some(({ aborted }) => aborted);
   for (let { from } = options; !isEnded(); ) {
     const newest = connection.version;
@@ -78,23 +80,29 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
   const wait = from !== undefined && { from, wait: 'true', timeout: WAIT_SECONDS };
   const outgoing = {
     method: 'GET',
-    target: targetOf('/v1/changes', '/', { path, tree, partial: partial ? 'true' : undefined, ...wait }),
+    target: targetOf('/v1/changes', '/', {
+      path: check('the path', path, TEXT),
+      tree,
+      partial: partial ? 'true' : undefined,
+      ...wait,
+    }),
     headers: { accept: 'application/json' },
     timeLimitMs: WAIT_SECONDS * 1000 + ATTEMPT_MS,
   };
   const limits = { deadlineMs: Number.POSITIVE_INFINITY, patienceMs: READ_PATIENCE_MS };
   const olderNodes = new Set<RingNode>();
   for (let failures = 1; ; failures += 1) {
+    await connection.resolveNames();
     const attempt = await new Attempts(connection, { outgoing, signal, ...limits }).send();
     const outcome = classify(attempt);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') throw outcome.error;
     if (isIdleClose(attempt)) continue;
-    if (lacksRoute(attempt) && olderNodes.add(attempt.node).size === connection.size)
+    if (lacksRoute(attempt) && olderNodes.add(attempt.node).size >= connection.size)
       throw new MetadError('notFound', 'no node supports /v1/changes; upgrade the nodes', { status: 404 });
     connection.moveOn(attempt);
     const retryMs = Math.round(connection.pauseMs(failures));
-    onFailure?.({ endpoint: attempt.node.url.href, reason: outcome.reason, retryMs });
+    onFailure?.({ ...placeOf(attempt.node), reason: outcome.reason, retryMs });
     await pause(retryMs, connection.signals(signal));
   }
 }
