@@ -63,7 +63,8 @@ export function readOptions(args, defaultDataDir) {
 function parse(args) {
   try {
     return parseArgs({
-      args,
+      // Unlike npm, pnpm passes on the `--` before the flags.
+      args: args[0] === '--' ? args.slice(1) : args,
       options: {
         nodes: { type: 'string', default: '3' },
         fresh: { type: 'boolean', default: false },

@@ -140,6 +140,9 @@ export class Attempts {
     ])
       .catch((error: unknown) => {
         for (const own of [left, hedge]) own.abort();
+        // Otherwise a caller whose signal is shorter than the patience would never leave a node that hangs.
+        if (signal?.reason?.name === 'TimeoutError')
+          connection.moveOn({ node, result: noAnswer(NO_ANSWER, true) });
         throw error;
       })
       .finally(() => ended.abort());

@@ -104,7 +104,8 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
 
 function classify<T>({ result }: Attempt, plan: CallPlan<T>): AttemptResult<T> {
   if (result.type === 'answer') return plan.classify(result);
-  return { type: 'failed', reason: result.reason, mayHaveApplied: result.mayHaveArrived };
+  const failed = { type: 'failed', reason: result.reason, mayHaveApplied: result.mayHaveArrived } as const;
+  return result.isTooLarge && !plan.isWrite ? { ...failed, isPermanent: true } : failed;
 }
 
 function isOverload({ result }: Attempt): boolean {

@@ -12,7 +12,8 @@ const isDecimal = (value: unknown): boolean => typeof value === 'string' && /^\d
 const isVersion = matches(/^\d+$/);
 const isHeaderValue = matches(/^[\t -~\x80-\xff]*$/);
 const isPromise = (value: unknown): boolean => typeof Object(value).then === 'function';
-const isPem = (value: unknown): boolean => isText(value) || ArrayBuffer.isView(value);
+const isPem = (value: unknown): boolean =>
+  ArrayBuffer.isView(value) || (isText(value) && String(value).includes('-----BEGIN'));
 
 export const TEXT: Rule = ['a string of valid Unicode', isText];
 export const TEXTS: Rule = ['an array of strings', (list) => Array.isArray(list) && [...list].every(isText)];
@@ -40,7 +41,7 @@ export const HEADERS: Rule = [
       )),
 ];
 export const TLS: Rule = [
-  'an object whose ca, cert and key are strings or buffers',
+  'an object whose ca, cert and key are the contents of PEM files, not their names',
   (tls) =>
     !tls ||
     (hasFields(tls) &&
@@ -65,9 +66,11 @@ const COMMON_OPTIONS: Readonly<Record<string, Rule>> = {
   ],
 };
 
-/** Options that are meant to prevent or to narrow a write. */
-const RESTRICTION =
-  /^(?:only_?if|if(?:_?(?:none_?)?match|_?version)?|(?:prev_?)?version|expected|dry_?run|network)$/i;
+/** Options that are meant to prevent or to narrow a write, with their likely misspellings. */
+const RESTRICTIONS = [
+  /^on\w{0,3}if$|^if(?:_?(?:no|match|version|exists|absent|present)\w*)?$|^(?:prev_?)?version$|^expected$|^cas$/i,
+  /^(?:dry(?:_?run)?|preview|network|subs?|keys|children|idempotency_?key)$/i,
+];
 
 /** Returns the value if it follows the rule. The error does not show the value, which may be a secret. */
 export function check<T>(name: string, value: T, [expected, holds]: Rule): T {
@@ -80,8 +83,8 @@ export function checkOptions<T extends object>(options: T, rules: Readonly<Recor
   let checked = check('the options', options, OBJECT);
   for (const [name, rule] of Object.entries({ ...COMMON_OPTIONS, ...rules })) {
     const value: unknown = Reflect.get(options, name);
-    // A null condition is more likely the result of a failed read than a request for an unconditional write.
-    if (value === null && name !== 'onlyIf') checked = { ...checked, [name]: undefined };
+    // A null restriction is more likely the result of a failed read than a request for an unrestricted write.
+    if (value === null && name !== 'onlyIf' && name !== 'subs') checked = { ...checked, [name]: undefined };
     else if (rule === AMOUNT && isDecimal(value)) checked = { ...checked, [name]: Number(value) };
     else if (value !== undefined) check(name, value, rule);
   }
@@ -90,11 +93,18 @@ export function checkOptions<T extends object>(options: T, rules: Readonly<Recor
 
 /** Like `checkOptions`, for the options that a write method has not used itself. */
 export function checkWriteOptions<T extends object>(options: T): T {
-  for (const [name, value] of Object.entries(check('the options', options, OBJECT))) {
-    if (!RESTRICTION.test(name) || (value ?? false) === false) continue;
-    throw new MetadError('invalid', `this method has no option ${name}, so the write was not sent`);
-  }
+  const { idempotencyKey: _, ...others } = Object(check('the options', options, OBJECT));
+  refuseRestrictions(others);
   return checkOptions(options);
+}
+
+/** Throws if one of these unused options would have protected data, had it been supported. */
+export function refuseRestrictions(unused: object): void {
+  for (const [name, value] of Object.entries(unused)) {
+    const isSet = name === 'recursive' ? value === false : (value ?? false) !== false;
+    if (isSet && (name === 'recursive' || RESTRICTIONS.some((pattern) => pattern.test(name))))
+      throw new MetadError('invalid', `there is no option ${name} here, so nothing was sent`);
+  }
 }
 
 /** Like `JSON.stringify`, but refuses a value that JSON would lose. Fields that are undefined are left out. */
@@ -146,6 +156,9 @@ function tagOf(value: unknown): string {
 function describe(value: unknown): string {
   if (isPromise(value)) return 'a promise; add the missing await';
   if (value === undefined || value === null || typeof value === 'number') return String(value);
-  if (typeof value === 'string') return 'a string that is not valid here';
-  return `of type ${typeof value === 'object' ? (value.constructor?.name ?? 'Object') : typeof value}`;
+  if (typeof value === 'string')
+    return /\n$/.test(value) ? 'a string that ends with a line break' : 'a string that is not valid here';
+  if (Array.isArray(value) || isPlain(value))
+    return `${Array.isArray(value) ? 'an array' : 'an object'} with other content`;
+  return `of type ${typeof value === 'object' ? value.constructor?.name || tagOf(value) : typeof value}`;
 }

@@ -47,6 +47,8 @@ export interface NoAnswer {
   readonly mayHaveArrived: boolean;
   /** Whether the node closed an idle keep-alive connection just as it was used again. That is not a failure of the node. */
   readonly wasIdleClose: boolean;
+  /** Whether the response exceeded `maxResponseBytes`. */
+  readonly isTooLarge?: boolean;
 }
 
 /** Any of them aborts the request. Their listeners are removed when it ends. */

@@ -16,7 +16,14 @@ import {
 } from './answer.ts';
 import type { Knowledge } from './attempts.ts';
 import { type CallOptions, type CallPlan, call } from './call.ts';
-import { AMOUNT, checkOptions, checkWriteOptions, HEADER_VALUE, jsonOf } from './checks.ts';
+import {
+  AMOUNT,
+  checkOptions,
+  checkWriteOptions,
+  HEADER_VALUE,
+  jsonOf,
+  refuseRestrictions,
+} from './checks.ts';
 import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connection.ts';
 import { type DownloadPlan, download } from './download.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
@@ -151,6 +158,7 @@ export class ManageCalls {
       given,
       { ...CONNECTION_RULES, token: HEADER_VALUE },
     );
+    refuseRestrictions(options);
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#connection = new Connection(
       { ...options, headers: { ...headers, ...authorization } },

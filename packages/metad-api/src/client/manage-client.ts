@@ -185,7 +185,7 @@ export class MetadManageClient {
   }
 
   /**
-   * Returns an object with the same methods as `manage.mapping`, for the clients in the given network (a named address
+   * Resolves to an object with the same methods as `manage.mapping`, for the clients in the given network (a named address
    * space) instead of the default network.
    */
   async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {

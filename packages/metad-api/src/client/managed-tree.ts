@@ -326,6 +326,8 @@ export class ManagedTree {
   /** Deletes everything at and below a path. Succeeds if there is nothing to delete. */
   async delete(path: string, given: TreeDeleteOptions = {}): Promise<WriteResult> {
     const { onlyIf, subs, ...options } = checkOptions(given, { subs: TEXTS });
+    if (path === '' && subs === undefined)
+      throw new MetadError('invalid', "the path is empty; to delete everything, pass '/'");
     const target = this.#target(path, { subs: subs && nameList(subs) });
     return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }

@@ -29,6 +29,8 @@ const PAUSE_TICKS = 4;
 /** The reason why the client itself gave up a request. */
 class ExchangeError extends Error {}
 
+class TooLargeError extends ExchangeError {}
+
 export function createTransport({ tls }: TransportOptions): Transport {
   const keepAliveOptions = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
   const httpAgent = new http.Agent(keepAliveOptions);
@@ -143,7 +145,8 @@ function exchange(
       collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
         request.destroy();
         const reason = `sent an incomplete response: ${reasonOf(cause)}`;
-        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false });
+        const isTooLarge = cause instanceof TooLargeError;
+        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false, isTooLarge });
       });
     });
     // With a string as the body, Node.js would encode the bytes of the headers as UTF-8 once more.
@@ -195,7 +198,7 @@ async function collect(incoming: http.IncomingMessage, maxBytes: number): Promis
   for await (const chunk of incoming) {
     bytes += chunk.length;
     if (bytes > maxBytes)
-      throw new ExchangeError(`the response is larger than maxResponseBytes (${maxBytes})`);
+      throw new TooLargeError(`the response is larger than maxResponseBytes (${maxBytes})`);
     chunks.push(chunk);
   }
   const whole = Buffer.concat(chunks);

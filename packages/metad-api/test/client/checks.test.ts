@@ -261,12 +261,26 @@ test.each([
   { headers: new Headers({ a: 'b' }) },
   { headers: { 'a b': 'c' } },
   { tls: { ca: Promise.resolve('') } },
+  { tls: { cert: './client.crt' } },
+  { dryRun: true },
+  { network: 'blue' },
   { token: 'secret\n' },
   { author: 'a\nb' },
 ])('a constructor refuses %o', (options) => {
   const create = () => new MetadManageClient({ endpoints: ['http://127.0.0.1:1'], ...Object(options) });
   expect(create).toThrow(MetadError);
   expect(create).not.toThrow('secret');
+});
+
+test('a deletion is refused if its path is empty, or if it would ignore a restriction', async () => {
+  const { node, manage } = await refusingNode();
+  const names = 'sub Subs keys children ifNotExists onlIf onyIf cas preview dry idempotencykey'.split(' ');
+  const options = [...names.map((name) => ({ [name]: ['a'] })), { subs: null }, { recursive: false }];
+  const calls = [manage.data.delete(''), ...options.map((one) => manage.data.delete('/a', one as never))];
+  for (const error of await Promise.all(calls.map(failure))) expect(error.kind).toBe('invalid');
+  expect(node.received).toEqual([]);
+  await failure(manage.data.delete('/a', { recursive: true, iface: 'eth0', idempotencyKey: 'k' } as never));
+  expect(node.received).toHaveLength(1);
 });
 
 test('reads and watches check their arguments', async () => {

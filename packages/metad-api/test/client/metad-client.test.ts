@@ -102,6 +102,24 @@ describe('get', () => {
     expect(await hanging.connections()).toBe(0);
   });
 
+  test('leaves a node that hangs until the signal of a call times out', async () => {
+    const hanging = await StubNode.start(() => undefined);
+    const good = await StubNode.start((_, response) => show(response, 1, 'good'));
+    const client = clientOf([hanging.url, good.url]);
+    await expect(client.get('/a', { signal: AbortSignal.timeout(50) })).rejects.toThrow('timeout');
+    const before = hanging.received.length;
+    expect(await client.get('/a')).toMatchObject({ value: 'good' });
+    expect(good.received).toHaveLength(1);
+    expect(hanging.received.length).toBeLessThanOrEqual(Math.max(before, 1));
+  });
+
+  test('does not repeat a read whose response is too large', async () => {
+    const node = await StubNode.start((_, response) => show(response, 1, 'x'.repeat(2000)));
+    const error = await failure(clientOf([node.url], { maxResponseBytes: 1000 }).get('/a'));
+    expect(error).toMatchObject({ kind: 'invalid', message: expect.stringContaining('maxResponseBytes') });
+    expect(node.received).toHaveLength(1);
+  });
+
   test('does not repeat a request that will never be accepted', async () => {
     const node = await StubNode.start((_, response) => refuse(response, 414, { 'x-metad-version': '3' }));
     const error = await failure(clientOf([node.url]).get('/long'));
