@@ -56,7 +56,9 @@ export function replayDirectory(
     state = openStateCopy(dataDir, stateFile, log, backups);
     const identity = log?.identity() ?? null;
     const last = log?.lastLog.index ?? -1;
-    const isShort = wal.isDamaged || wal.isLost || last < Math.max(state.applied.index, stop?.committed ?? 0);
+    // A stale file has taken the place of the right one, which is empty only after a clean stop.
+    const isWalLost = wal.isLost || (wal.isStale && (wal.isFlagged || stop === null));
+    const isShort = wal.isDamaged || isWalLost || last < Math.max(state.applied.index, stop?.committed ?? 0);
     const isReadable = log !== null && replay(log, state, log.hardState.committed);
     const committedVersion = state.version;
     return {

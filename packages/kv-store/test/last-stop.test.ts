@@ -75,6 +75,16 @@ test.for([
   expect(dump(openStore(copy).stateFile)).toEqual(rows);
 });
 
+test('a recovery reports a damaged log if a stale write-ahead log has replaced that of a crashed node', () => {
+  const { directory, copy } = copiedTooEarly();
+  const store = openStore(directory);
+  store.log.flagAsInUse();
+  store.state.apply(appendUpTo(store, 40));
+  const crashed = copyOf(directory);
+  for (const name of ['log.db-wal', 'state.db-wal']) cpSync(join(copy, name), join(crashed, name));
+  expect(replayDirectory(crashed, temporaryDirectory()).isLogDamaged).toBe(true);
+});
+
 test.for<[string, (store: Store) => void]>([
   ['its start', () => undefined],
   ['a checkpoint', (store) => store.log.moveLog()],

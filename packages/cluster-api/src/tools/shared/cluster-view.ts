@@ -335,6 +335,8 @@ export function describeTolerance(view: ClusterView): string {
   }
   if (spareVoters(view, countsForWrites) < 0)
     return `too few voters can store writes, because ${describeObstacles(voters)}`;
+  if (voters.every(({ status }) => status?.state_locked))
+    return "no voter can apply writes, because another process has locked each voter's state";
   if (faultTolerance === 0) return 'the cluster stops if another voter fails';
   return `the cluster can lose ${faultTolerance} more ${faultTolerance === 1 ? 'voter' : 'voters'}`;
 }

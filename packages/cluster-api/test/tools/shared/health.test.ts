@@ -690,6 +690,12 @@ test('no transfer is advised if all voters are slow', () => {
   expect(JSON.stringify(said({ all: slow('disk') }))).not.toContain('transfer-leader');
 });
 
+test('the status says that writes fail if the state of every voter is locked', () => {
+  const [first, ...others] = IDS.map((id) => ({ ...statusOf(id, {}), state_locked: true }));
+  const options = { output: 'table', showsAll: false, isWorking: true } as const;
+  expect(formatStatus(viewOf(first as never, others), options)).toContain('no voter can apply writes');
+});
+
 test('two followers without contact are shown in the status, and have no quorum without the leader', async () => {
   const statuses = IDS.map((id) => statusOf(id, { cut: [2, 3] }));
   const view = viewOf(statusOf(1, { cut: [2, 3] }), statuses.slice(1));

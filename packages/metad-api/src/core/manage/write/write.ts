@@ -249,4 +249,4 @@ export const REPLAYED = { 'Idempotency-Replayed': 'true' };
 const FINAL = { [UNDO_HEADER]: 'none' };
 const BLOCKED = { [UNDO_HEADER]: 'blocked' };
 const NOT_KEPT =
-  "this write can't be undone: the removed content was not kept, because it is larger than max_undo_size or the cluster's state is full";
+  "this write can't be undone: the removed content was not kept, because it is larger than max_undo_size, or because a disk or the cluster's state is full";
