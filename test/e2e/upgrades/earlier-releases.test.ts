@@ -390,7 +390,13 @@ test.for(releases)(
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
     await expectNoFalseAlarm(cluster);
 
-    if (level === MAX_FEATURE_LEVEL) return;
+    if (level === MAX_FEATURE_LEVEL) {
+      // The level has not risen, so the whole cluster can still go back.
+      for (const id of [1, 2, 3]) await replace(id, old);
+      await writeEveryKind('all-back', [1, 2]);
+      expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
+      return;
+    }
     await cluster.stop(3);
     cluster.install(3, old);
     expect(await cluster.launch(3).exited).toMatchObject({ code: 1 });
