@@ -148,8 +148,10 @@ export class EventStream implements Timed {
     let seen = this.#request.since;
     this.#write(sink, OPENING);
     while (this.#end === null) {
-      if (seen !== null) await this.#untilChange(seen);
-      await this.#untilWritable();
+      const end = seen === null ? 'changed' : await this.#untilChange(seen);
+      this.#waiter = null;
+      if (end !== 'changed') this.#finish(end);
+      if (this.#isBlocked) await this.#untilWritable();
       // The condition of this node may have changed during the wait.
       if (this.#end === null && (await this.#request.findProblem()) !== null) this.stop();
       if (this.#end === null) seen = await this.#sendState(sink);
@@ -157,18 +159,16 @@ export class EventStream implements Timed {
     }
   }
 
-  async #untilChange(since: Version): Promise<void> {
+  #untilChange(since: Version): Promise<WaitEnd> {
     const { jitterMs, copy } = this.#request;
     const options = { since, jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
-    const end = await new Promise<WaitEnd>((resolve) => {
+    return new Promise<WaitEnd>((resolve) => {
       const onWaitEnd = (_: WaitQuery, end: WaitEnd, unchangedUntil: number): void => {
         if (copy !== null) copy.unchangedUntil = unchangedUntil;
         resolve(end);
       };
       this.#waiter = this.#streams.waiters.hold(this.#request, options, { onWaitEnd });
     });
-    this.#waiter = null;
-    if (end !== 'changed') this.#finish(end);
   }
 
   /** The state is read and rendered only when the client is ready for it. */
@@ -204,7 +204,14 @@ export class EventStream implements Timed {
     this.#lastDigest = event?.digest ?? null;
     this.#lastId = answer.version;
     const frame = copy === null ? (event?.frame ?? []) : patchStreamEvent(answer, answer.version, copy);
-    await this.#writeEvent(sink, frame).finally(release);
+    const [only] = frame;
+    try {
+      // Most events are small, and the promises of `#writeEvent` would cost more than writing them.
+      if (only !== undefined && frame.length === 1) this.#write(sink, only);
+      else await this.#writeEvent(sink, frame);
+    } finally {
+      release();
+    }
     return answer.version;
   }
 

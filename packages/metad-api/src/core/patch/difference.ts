@@ -30,8 +30,10 @@ interface Comparison {
   readonly access: Access;
   /** The current data. */
   readonly pages: LeafPages;
+  /** False if no leaf at or below these paths has changed since the client's copy. */
+  readonly mayHaveChanged: (paths: readonly string[]) => boolean;
   /** Calls its argument for the leaves that changed since the client's copy, oldest change first. */
-  readonly someLeaf: (interests: readonly string[], visit: Parameters<DataChanges['someLeaf']>[2]) => boolean;
+  readonly someLeaf: (visit: Parameters<DataChanges['someLeaf']>[2]) => boolean;
 }
 
 /**
@@ -61,7 +63,8 @@ export class Difference {
     entitlement: Entitlement,
     path: string,
   ): Steps<{ readonly fault: 'too_large' | 'not_branch' | null }> {
-    for (const part of partsOf(entitlement, path)) {
+    const { mayHaveChanged } = this.#comparison;
+    for (const part of partsOf(entitlement, path).filter(({ targets }) => mayHaveChanged(targets))) {
       const existed = this.#changedLeaves(part);
       if (existed.size > 0 && !this.#isOverLimit) yield* this.#compare(part, existed);
       if (this.#isOverLimit || this.#reader.isOverLimit) return { fault: 'too_large' };
@@ -74,7 +77,7 @@ export class Difference {
   #changedLeaves({ targets, root }: Part): Map<string, boolean> {
     const { access, someLeaf } = this.#comparison;
     const existed = new Map<string, boolean>();
-    this.#isOverLimit ||= someLeaf(targets, (leaf, hasAppeared) => {
+    this.#isOverLimit ||= someLeaf((leaf, hasAppeared) => {
       this.#pathChecks += targets.length;
       if (this.#pathChecks > MAX_PATH_CHECKS) return true;
       const isInPart = targets.some((target) => isAtOrBelow(leaf, target));
@@ -91,6 +94,7 @@ export class Difference {
     const removed = yield* layers === null
       ? this.#compareLeaves(part, existed)
       : this.#compareLayers(part, existed, layers);
+    if (removed.length === 0) return;
     const branches = new Set(part.root === undefined ? [] : [ROOT]);
     for (const leaf of removed) yield* this.#remove(leaf, part, { layers, branches });
   }

@@ -200,8 +200,8 @@ export class PatchReader {
     const difference = new Difference({
       access,
       pages,
-      someLeaf: (interests, visit) =>
-        feed.latest.concernsPaths(interests, since) &&
+      mayHaveChanged: (paths) => feed.latest.concernsPaths(paths, since),
+      someLeaf: (visit) =>
         feed.someChangeAfter(
           since,
           (change) =>

@@ -110,7 +110,8 @@ export class Access {
    * forbidden.
    */
   decidingRule(path: string): MatchedRule | null {
-    return this.match(path).rule;
+    if (path === ROOT) return this.#root.rule;
+    return ruleFrom(this.#root, path, 1) ?? (this.#fallback && ruleFrom(this.#fallback, path, 1));
   }
 
   /**
@@ -197,8 +198,27 @@ function createNode(name = ''): RuleNode {
   return { name, exact: NO_NODES, wildcard: null, rule: null, modesBelow: 0 };
 }
 
-function findChild({ exact }: RuleNode, name: string): RuleNode | undefined {
-  return exact instanceof Map ? exact.get(name) : exact.find((child) => child.name === name);
+/** Finds the child whose name is `text`, or the part of `text` from `start` to `end`. */
+function findChild({ exact }: RuleNode, text: string, start = 0, end = text.length): RuleNode | undefined {
+  if (exact instanceof Map) return exact.get(text.slice(start, end));
+  for (const child of exact)
+    if (child.name.length === end - start && text.startsWith(child.name, start)) return child;
+  return undefined;
+}
+
+/**
+ * Returns the rule at or below `node` that applies to the names of `path` from `start` on. This has the same result as
+ * repeating `matchBelow`, but allocates nothing, which matters when one change is checked for thousands of clients.
+ */
+function ruleFrom(node: RuleNode, path: string, start: number): MatchedRule | null {
+  if (start > path.length || node.modesBelow === 0) return node.rule;
+  const slash = path.indexOf('/', start);
+  const end = slash < 0 ? path.length : slash;
+  const { wildcard } = node;
+  const child = findChild(node, path, start, end);
+  return (
+    (child && ruleFrom(child, path, end + 1)) ?? (wildcard && ruleFrom(wildcard, path, end + 1)) ?? node.rule
+  );
 }
 
 function addChild(node: RuleNode, name: string): RuleNode {

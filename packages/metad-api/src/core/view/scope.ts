@@ -58,9 +58,8 @@ class DataScope implements QueryScope {
   }
 
   shows(leaf: string): boolean {
-    const isRead =
-      (this.#isMappedRoot && !isAtOrBelow(leaf, SELF)) ||
-      this.#sources.some((source) => !isLayered(source) && isIn(leaf, source));
+    let isRead = this.#isMappedRoot && !isAtOrBelow(leaf, SELF);
+    for (const source of this.#sources) isRead ||= !isLayered(source) && isIn(leaf, source);
     return isRead && this.#access.allows(leaf);
   }
 
@@ -76,7 +75,8 @@ function isLayered({ targets }: MappedSource): boolean {
 }
 
 function isIn(leaf: string, { targets }: MappedSource): boolean {
-  return targets.some((target) => isAtOrBelow(leaf, target));
+  for (const target of targets) if (isAtOrBelow(leaf, target)) return true;
+  return false;
 }
 
 /**

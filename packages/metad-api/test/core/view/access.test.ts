@@ -52,6 +52,24 @@ describe('the winning rule', () => {
     );
   });
 
+  test('is the same for one path as in a walk of the tree, with profiles and names that begin alike', () => {
+    const pathsOf = (...names) =>
+      fc.array(fc.constantFrom(...names), { maxLength: 4 }).map((segments) => `/${segments.join('/')}`);
+    const anyPath = pathsOf('a', 'ab', 'b', '*');
+    const rules = fc.array(fc.record({ path: anyPath, mode: fc.constantFrom(0, 1) }), { maxLength: 8 });
+    const profiles = fc.array(
+      anyPath.filter((path) => path !== '/'),
+      { maxLength: 2 },
+    );
+    fc.assert(
+      fc.property(rules, profiles, anyPath, (rules, profiles, path) => {
+        const access = Access.ofRules(rules, profiles);
+        expect(access.decidingRule(path)).toBe(access.match(path).rule);
+      }),
+      { numRuns: 5000 },
+    );
+  });
+
   test('is found among any number of neighbours', () => {
     const all = Array.from({ length: 20 }, (_, n) => ({ path: `/a/${n}`, mode: n % 2 ? 0 : 1 }) as const);
     for (let count = 0; count <= all.length; count += 1) {
