@@ -1,9 +1,8 @@
-import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import net from 'node:net';
 import { join } from 'node:path';
 import { buildAgent } from './agent.ts';
 import { ScriptProcess } from './script-process.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 /** A machine with `metad-agent`: its folder, and its way to the nodes. */
 export class Guest {
@@ -13,7 +12,7 @@ export class Guest {
   onSent: ((text: string) => void) | null = null;
   /** The agent to start. Default: that of the current sources. */
   program: string | undefined;
-  readonly #servers: net.Server[] = [];
+  readonly #proxies: TcpProxy[] = [];
   readonly #nodes: string[] = [];
   #agent: ScriptProcess | null = null;
 
@@ -54,16 +53,15 @@ export class Guest {
   /** Gives the agent these ports of 127.0.0.1 as its nodes. */
   async connect(ports: readonly number[]): Promise<void> {
     for (const port of ports) {
-      const server = net.createServer((inner) => {
-        const outer = net.connect({ host: '127.0.0.1', port, localAddress: this.address, noDelay: true });
-        inner.setNoDelay().pipe(outer).pipe(inner);
+      const proxy = new TcpProxy({ port, localAddress: this.address, noDelay: true }, (inner, connect) => {
+        const outer = connect();
+        inner.pipe(outer).pipe(inner);
         inner.on('data', (bytes) => this.onSent?.(bytes.toString()));
         inner.on('error', () => outer.destroy()).on('close', () => outer.destroy());
         outer.on('error', () => inner.resetAndDestroy());
       });
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-      this.#servers.push(server);
-      this.#nodes.push('-node', `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`);
+      this.#proxies.push(await proxy.listen());
+      this.#nodes.push('-node', `http://127.0.0.1:${proxy.port}`);
     }
   }
 
@@ -82,6 +80,6 @@ export class Guest {
 
   async close(): Promise<void> {
     await this.kill();
-    for (const server of this.#servers) server.close();
+    for (const proxy of this.#proxies) proxy.stopListening();
   }
 }

@@ -1,6 +1,6 @@
-import { once } from 'node:events';
-import net from 'node:net';
+import type net from 'node:net';
 import type { Cluster } from './cluster.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 /** One connection through a wiretap. */
 interface Tapped {
@@ -13,7 +13,7 @@ interface Tapped {
 /** An attacker on the network between the nodes: reads all that they send, and can change it. */
 export class Wiretap {
   readonly connections: Tapped[] = [];
-  readonly #servers: net.Server[] = [];
+  readonly #proxies: TcpProxy[] = [];
   readonly #heard: Buffer[] = [];
 
   /** Everything that was sent, in both directions. */
@@ -28,10 +28,8 @@ export class Wiretap {
     const members = ids.map((id, index) => `${id}=127.0.0.1:${ports[index]}`).join(',');
     for (const [index, id] of ids.entries()) {
       const node = await cluster.add(id, '--initial_cluster', members, ...flagsOf(id));
-      const server = net.createServer((client) => this.#tap(client, node.ports.cluster));
-      this.#servers.push(server);
-      server.listen(ports[index], '127.0.0.1');
-      await once(server, 'listening');
+      const proxy = new TcpProxy({ port: node.ports.cluster }, (client, connect) => this.#tap(client, connect()));
+      this.#proxies.push(await proxy.listen(ports[index]));
     }
     for (const id of ids) cluster.launch(id);
     for (const id of ids) await cluster.ready(id);
@@ -47,22 +45,14 @@ export class Wiretap {
 
   /** Cuts every open connection. */
   cut(): void {
-    for (const { client, server } of this.connections) {
-      client.destroy();
-      server.destroy();
-    }
+    for (const proxy of this.#proxies) proxy.cut();
   }
 
   async close(): Promise<void> {
-    this.cut();
-    for (const server of this.#servers) {
-      server.close();
-      await once(server, 'close');
-    }
+    await Promise.all(this.#proxies.map((proxy) => proxy.close()));
   }
 
-  #tap(client: net.Socket, port: number): void {
-    const server = net.connect(port, '127.0.0.1');
+  #tap(client: net.Socket, server: net.Socket): void {
     const sent: Buffer[] = [];
     this.connections.push({ sent, client, server });
     for (const [from, to] of [
@@ -74,8 +64,6 @@ export class Wiretap {
         if (from === client) sent.push(chunk);
         if (to.writable) to.write(chunk);
       });
-      // The close event follows.
-      from.on('error', () => from.destroy());
       from.on('close', () => to.destroy());
     }
   }

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { TcpProxy } from '../harness/tcp-proxy.ts';
 
 // A bucket of the tests listens on a socket file. Each network namespace reaches it through its own loopback address.
 
@@ -16,8 +16,8 @@ export const RELAY_URL = 'http://127.0.0.1:8333';
 
 export async function relay(socket: string, port = 0): Promise<Relay> {
   let cuts = { count: 0, bytes: 0 };
-  const server = createServer((near) => {
-    const far = connect(socket);
+  const proxy = new TcpProxy({ path: socket }, (near, connect) => {
+    const far = connect();
     const end = () => [near, far].map((side) => side.destroy());
     let carried = 0;
     for (const [from, to] of [
@@ -33,13 +33,13 @@ export async function relay(socket: string, port = 0): Promise<Relay> {
       });
     }
   });
-  await once(server.listen(port, '127.0.0.1'), 'listening');
+  await proxy.listen(port);
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://127.0.0.1:${proxy.port}`,
     cut: (count, bytes) => {
       cuts = { count, bytes };
     },
-    close: () => server.close(),
+    close: () => proxy.stopListening(),
   };
 }
 

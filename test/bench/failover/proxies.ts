@@ -1,7 +1,7 @@
-import { once } from 'node:events';
-import net from 'node:net';
+import type net from 'node:net';
 import { Link, LinkQueue } from '../../faults/causes/slow-link.ts';
 import { reservePorts } from '../../harness/ports.ts';
+import { TcpProxy } from '../../harness/tcp-proxy.ts';
 
 /** The request header in which metad or etcd names the sending node. */
 const SENDER = /^(?:x-metad-node|x-server-from): *(\w+)\r$/im;
@@ -15,7 +15,7 @@ export interface Peer {
 
 /** Proxies between the nodes of one cluster. They can hold back or slow down the data between nodes. */
 export class Proxies {
-  readonly #servers: net.Server[] = [];
+  readonly #proxies: TcpProxy[] = [];
   #isCut: (sender: string | undefined, peerPort: number) => boolean = () => false;
   readonly #resets = new Set<() => void>();
   /** The slow links, by the sender of a connection and the port that it has connected to. */
@@ -25,9 +25,8 @@ export class Proxies {
   /** Starts a proxy for a node's peer port. Returns the port of the proxy. */
   async route(peerPort: number): Promise<number> {
     const [port = 0] = await reservePorts(1);
-    const server = net.createServer({ noDelay: true }, (caller) => this.#accept(caller, peerPort));
-    this.#servers.push(server);
-    await once(server.listen(port, '127.0.0.1'), 'listening');
+    const proxy = new TcpProxy({ port: peerPort, noDelay: true }, (caller, connect) => this.#accept(caller, connect(), peerPort));
+    this.#proxies.push(await proxy.listen(port));
     return port;
   }
 
@@ -62,11 +61,10 @@ export class Proxies {
   }
 
   close(): void {
-    for (const server of this.#servers) server.close();
+    for (const proxy of this.#proxies) proxy.stopListening();
   }
 
-  #accept(caller: net.Socket, peerPort: number): void {
-    const target = net.connect({ port: peerPort, host: '127.0.0.1', noDelay: true });
+  #accept(caller: net.Socket, target: net.Socket, peerPort: number): void {
     let sender: string | undefined;
     // The first request is not enough: etcd reuses the connections of its anonymous health checks for Raft.
     caller.on('data', (chunk) => {
@@ -96,8 +94,6 @@ export class Proxies {
       });
       source.on('close', () => queue.end(() => pass(() => sink.destroySoon())));
       sink.on('close', () => queue.clear());
-      // The close event follows.
-      source.on('error', () => undefined);
     };
     forward(caller, target, 'out');
     forward(target, caller, 'back');

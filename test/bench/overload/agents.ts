@@ -1,10 +1,9 @@
 import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { buildAgent } from '../../harness/agent.ts';
+import { TcpProxy } from '../../harness/tcp-proxy.ts';
 import { end, start } from '../processes.mjs';
 
 const RESOURCE = '[template]\nprefix = "/self"\nkeys = ["/hosts"]\nsrc = "count.tmpl"\n';
@@ -17,7 +16,7 @@ export interface Agents extends AsyncDisposable {
 /** Prepares metad-agent processes that each write the number of entries in `/self/hosts` to a file. */
 export async function buildAgents(dir: string, port: number): Promise<Agents> {
   const program = await buildAgent();
-  const [children, relays]: [ChildProcess[], Server[]] = [[], []];
+  const [children, relays]: [ChildProcess[], TcpProxy[]] = [[], []];
   return {
     async start(address) {
       const home = join(dir, address);
@@ -27,7 +26,7 @@ export async function buildAgents(dir: string, port: number): Promise<Agents> {
       writeFileSync(join(home, 'conf.d/count.toml'), `${RESOURCE}dest = "${file}"\n`);
       const relay = await startRelay(address, port);
       relays.push(relay);
-      const node = `127.0.0.1:${(relay.address() as AddressInfo).port}`;
+      const node = `127.0.0.1:${relay.port}`;
       children.push(
         start(program, ['-watch', '-node', node, '-confdir', home, '-state-dir', join(home, 'state')]),
       );
@@ -35,17 +34,15 @@ export async function buildAgents(dir: string, port: number): Promise<Agents> {
     },
     async [Symbol.asyncDispose]() {
       await Promise.all(children.map((child) => end(child, 'SIGKILL')));
-      for (const relay of relays) relay.close();
+      for (const relay of relays) relay.stopListening();
     },
   };
 }
 
 /** An agent cannot choose its source address, so it connects through a TCP relay that has the client's address. */
-async function startRelay(localAddress: string, port: number): Promise<Server> {
-  const relay = createServer({ noDelay: true }, (agent) => {
-    const node = connect({ host: '127.0.0.1', port, localAddress, noDelay: true });
+function startRelay(localAddress: string, port: number): Promise<TcpProxy> {
+  return new TcpProxy({ port, localAddress, noDelay: true }, (agent, connect) => {
+    const node = connect();
     pipeline(agent, node, agent, () => node.destroy());
-  });
-  await once(relay.listen(0, '127.0.0.1'), 'listening');
-  return relay;
+  }).listen();
 }

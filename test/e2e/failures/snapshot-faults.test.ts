@@ -1,17 +1,16 @@
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { send, versionOf } from '../../harness/http.ts';
+import { TcpProxy } from '../../harness/tcp-proxy.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
-const proxies: PeerProxy[] = [];
+const proxies: TcpProxy[] = [];
 
 const SHORT_LOG = ['--snapshot_log_entries', '40', '--snapshot_keep_entries', '5'];
 const LEAVES_PER_WRITE = 100;
@@ -42,15 +41,13 @@ async function compacted(more = 0): Promise<void> {
   }, `a log that begins after entry ${applied}`);
 }
 
-/** Starts a new node that the leader reaches through a proxy. */
-async function addBehindProxy(id: number): Promise<PeerProxy> {
+/** Starts a new node that the leader reaches through a {@link cuttingProxy}. */
+async function addBehindProxy(id: number, cutAfterBytes: number): Promise<void> {
   const [port = 0] = await cluster.ports(1);
   const node = await cluster.add(id, '--advertise_cluster', `127.0.0.1:${port}`);
-  const proxy = await PeerProxy.start(port, node.ports.cluster);
-  proxies.push(proxy);
+  proxies.push(await cuttingProxy(node.ports.cluster, cutAfterBytes).listen(port));
   cluster.launch(id, '--standby', ...SHORT_LOG);
   await cluster.listening(id);
-  return proxy;
 }
 
 async function remove(id: number): Promise<void> {
@@ -136,8 +133,7 @@ describe('with a large state', () => {
   });
 
   test('a snapshot transfer continues after a broken connection', async () => {
-    const proxy = await addBehindProxy(2);
-    proxy.cutAfter(STATE_BYTES / 2);
+    await addBehindProxy(2, STATE_BYTES / 2);
     expect(await cluster.addLearner(1, 2, cluster.node(2).flags[1])).toHaveProperty('Ok');
     await cluster.ready(2);
     await agreedState(cluster);
@@ -180,70 +176,24 @@ describe('with a large state', () => {
   );
 });
 
-/** A TCP proxy in front of a node. It can cut its connections after a given number of bytes. */
-export class PeerProxy {
-  readonly #server: net.Server;
-  readonly #sockets = new Set<net.Socket>();
-  #passed = 0;
-  #cutAt = Number.POSITIVE_INFINITY;
-
-  private constructor(server: net.Server) {
-    this.#server = server;
-  }
-
-  /** Forwards connections from `port` to `target`, both on this machine. */
-  static async start(port: number, target: number): Promise<PeerProxy> {
-    const server = net.createServer();
-    server.listen(port, '127.0.0.1');
-    await once(server, 'listening');
-    const proxy = new PeerProxy(server);
-    server.on('connection', (socket) => proxy.#connect(socket, net.connect(target, '127.0.0.1')));
-    return proxy;
-  }
-
-  /** The number of bytes sent to the target. */
-  get passed(): number {
-    return this.#passed;
-  }
-
-  /** Cuts all connections once, after `bytes` more bytes. */
-  cutAfter(bytes: number): void {
-    this.#cutAt = this.#passed + bytes;
-  }
-
-  async close(): Promise<void> {
-    this.#cut();
-    this.#server.close();
-    await once(this.#server, 'close');
-  }
-
-  #connect(client: net.Socket, target: net.Socket): void {
-    for (const [socket, peer] of [
-      [client, target],
-      [target, client],
-    ] as const) {
-      this.#sockets.add(socket);
-      socket.on('error', () => socket.destroy());
-      socket.on('close', () => {
-        this.#sockets.delete(socket);
-        peer.destroy();
-      });
-    }
+/** A proxy that cuts all its connections once, when its clients have sent `bytes` to `port`. */
+function cuttingProxy(port: number, bytes: number): TcpProxy {
+  let left = bytes;
+  const proxy = new TcpProxy({ port }, (client, connect) => {
+    const target = connect();
+    client.on('close', () => target.destroy());
+    target.on('close', () => client.destroy());
     target.pipe(client);
     client.on('data', (chunk) => {
-      this.#passed += chunk.length;
-      if (this.#passed >= this.#cutAt) {
-        this.#cutAt = Number.POSITIVE_INFINITY;
-        this.#cut();
-        return;
+      left -= chunk.length;
+      if (left <= 0) {
+        left = Number.POSITIVE_INFINITY;
+        proxy.cut();
+      } else if (!target.write(chunk)) {
+        client.pause();
+        target.once('drain', () => client.resume());
       }
-      if (target.write(chunk)) return;
-      client.pause();
-      target.once('drain', () => client.resume());
     });
-  }
-
-  #cut(): void {
-    for (const socket of this.#sockets) socket.destroy();
-  }
+  });
+  return proxy;
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { TcpProxy } from '../../harness/tcp-proxy.ts';
 import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
@@ -160,15 +161,15 @@ test('an unknown key, or none, gets one 401 and loses its connection', async () 
 
 test('whoever records a whole conversation of a gateway gets nothing by repeating it', async () => {
   const recorded: Buffer[] = [];
-  const tap = createServer((client) => {
-    client.on('data', (chunk: Buffer) => recorded.push(chunk)).on('error', () => undefined);
-    client.pipe(connect(port(), '127.0.0.1').on('error', () => undefined)).pipe(client);
+  const tap = new TcpProxy({ port: port() }, (client, connectToNode) => {
+    client.on('data', (chunk: Buffer) => recorded.push(chunk));
+    client.pipe(connectToNode()).pipe(client);
   });
   const [tapPort = 0] = await cluster.ports(1);
-  await once(tap.listen(tapPort, '127.0.0.1'), 'listening');
+  await tap.listen(tapPort);
   const request = { nic: RED, path: '/self/node/once', headers: { Connection: 'close' } };
   expect(await hv1.ask(tapPort, request)).toMatchObject({ status: 404, nic: RED });
-  tap.close();
+  tap.stopListening();
   const replay = connect(port(), '127.0.0.1').on('error', () => undefined);
   await new Promise((closed) => replay.end(Buffer.concat(recorded)).resume().on('close', closed));
   const { requests } = await manage().audience.requests({ address: RED });
@@ -176,9 +177,8 @@ test('whoever records a whole conversation of a gateway gets nothing by repeatin
 });
 
 test('a ClientHello in several packets is recognised', async () => {
-  const splitter = createServer((client) => {
-    const node = connect(port(), '127.0.0.1').setNoDelay(true);
-    for (const socket of [client, node]) socket.on('error', () => undefined);
+  const splitter = new TcpProxy({ port: port() }, (client, connectToNode) => {
+    const node = connectToNode().setNoDelay(true);
     node.pipe(client);
     client.once('data', async (hello: Buffer) => {
       client.pause();
@@ -191,10 +191,10 @@ test('a ClientHello in several packets is recognised', async () => {
     });
   });
   const [splitterPort = 0] = await cluster.ports(1);
-  await once(splitter.listen(splitterPort, '127.0.0.1'), 'listening');
+  await splitter.listen(splitterPort);
   const request = { nic: RED, path: SECRET, headers: { Connection: 'close' } };
   expect(await hv1.ask(splitterPort, request)).toMatchObject({ text: 'red' });
-  splitter.close();
+  splitter.stopListening();
 });
 
 test('session tokens belong to the NIC, and a request that the guest has forwarded gets none', async () => {

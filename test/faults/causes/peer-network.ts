@@ -1,6 +1,6 @@
-import { once } from 'node:events';
-import net from 'node:net';
+import type net from 'node:net';
 import type { Cluster } from '../../harness/cluster.ts';
+import { TcpProxy } from '../../harness/tcp-proxy.ts';
 import { Link, LinkQueue } from './slow-link.ts';
 
 /** The header that names the sender, in the HTTP upgrade request that starts a peer connection. */
@@ -15,10 +15,8 @@ const MAX_HEAD_BYTES = 64 * 1024;
 export class PeerNetwork {
   /** The number of connections that `refuse` has turned away. */
   refusals = 0;
-  readonly #proxies = new Map<number, { readonly server: net.Server; readonly port: number }>();
+  readonly #proxies = new Map<number, TcpProxy>();
   readonly #pipes = new Set<Pipe>();
-  /** Each socket, with the node whose proxy it belongs to. */
-  readonly #sockets = new Map<net.Socket, number>();
   readonly #blocked = new Set<string>();
   readonly #refused = new Set<string>();
   readonly #lags = new Map<number, number>();
@@ -29,9 +27,9 @@ export class PeerNetwork {
 
   /** Listens on `port` as the public address of node `id`, and forwards to its real port `target`. */
   async route(id: number, port: number, target: number): Promise<void> {
-    const server = net.createServer({ noDelay: true }, (socket) => this.#accept(id, socket, target));
-    this.#proxies.set(id, { server, port });
-    await this.openProxy(id);
+    const proxy = new TcpProxy({ port: target, noDelay: true }, (caller, connect) => this.#accept(id, caller, connect));
+    this.#proxies.set(id, proxy);
+    await proxy.listen(port);
   }
 
   /** Gives the later connections of an invited learner the name that it has in the test. */
@@ -41,16 +39,11 @@ export class PeerNetwork {
 
   /** Stops the proxy in front of a node. The connections that this node has dialled stay open. */
   async closeProxy(id: number): Promise<void> {
-    const { server } = this.#proxy(id);
-    for (const [socket, owner] of this.#sockets) if (owner === id) socket.destroy();
-    server.close();
-    await once(server, 'close');
+    await this.#proxy(id).close();
   }
 
   async openProxy(id: number): Promise<void> {
-    const { server, port } = this.#proxy(id);
-    server.listen(port, '127.0.0.1');
-    await once(server, 'listening');
+    await this.#proxy(id).listen();
   }
 
   /** Blocks data from one node to another. */
@@ -138,8 +131,7 @@ export class PeerNetwork {
   }
 
   /** The request's headers tell which node connects. */
-  #accept(to: number, caller: net.Socket, target: number): void {
-    this.#keep(caller, to);
+  #accept(to: number, caller: net.Socket, connect: () => net.Socket): void {
     let head = Buffer.alloc(0);
     const collect = (chunk: Buffer): void => {
       head = Buffer.concat([head, chunk]);
@@ -151,13 +143,12 @@ export class PeerNetwork {
       if (this.#refused.has(`${from}-${to}`)) {
         this.refusals += 1;
         caller.resetAndDestroy();
-      } else this.#join(from, to, caller, net.connect(target, '127.0.0.1').setNoDelay(), head);
+      } else this.#join(from, to, caller, connect(), head);
     };
     caller.on('data', collect);
   }
 
   #join(from: number, to: number, caller: net.Socket, target: net.Socket, head: Buffer): void {
-    this.#keep(target, to);
     const pipes = [
       new Pipe(this.#way(from, to), caller, target, head),
       new Pipe(this.#way(to, from), target, caller, Buffer.alloc(0)),
@@ -174,13 +165,6 @@ export class PeerNetwork {
     target.on('close', () => pipes[1].queue.end(end));
     for (const pipe of pipes) this.#pipes.add(pipe);
     this.#update();
-  }
-
-  #keep(socket: net.Socket, owner: number): void {
-    this.#sockets.set(socket, owner);
-    // The close event follows.
-    socket.on('error', () => socket.destroy());
-    socket.on('close', () => this.#sockets.delete(socket));
   }
 }
 
