@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildAgent } from './agent.ts';
-import { ScriptProcess } from './script-process.ts';
+import { Program } from './script-process.ts';
 import { TcpProxy } from './tcp-proxy.ts';
 
 /** A machine with `metad-agent`: its folder, and its way to the nodes. */
@@ -14,7 +14,7 @@ export class Guest {
   program: string | undefined;
   readonly #proxies: TcpProxy[] = [];
   readonly #nodes: string[] = [];
-  #agent: ScriptProcess | null = null;
+  #agent: Program | null = null;
 
   /** `address` is one of the loopback addresses. The nodes see it as the source of the agent's connections. */
   constructor(folder: string, address: string) {
@@ -65,12 +65,10 @@ export class Guest {
     }
   }
 
-  async start(...flags: string[]): Promise<ScriptProcess> {
+  async start(...flags: string[]): Promise<Program> {
     if (this.#nodes.length === 0) throw new Error('without a node, the agent would ask its default address');
-    const script = this.path('agent.sh');
-    writeFileSync(script, `exec '${this.program ?? (await buildAgent())}' "$@"\n`);
     const folders = ['-confdir', this.folder, '-state-dir', this.path('state')];
-    this.#agent = new ScriptProcess(script, [...this.#nodes, ...folders, ...flags]);
+    this.#agent = new Program(this.program ?? (await buildAgent()), [...this.#nodes, ...folders, ...flags]);
     return this.#agent;
   }
 

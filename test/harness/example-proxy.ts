@@ -1,9 +1,9 @@
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from './cluster.ts';
 import { send } from './http.ts';
+import { Program } from './script-process.ts';
 import { waitUntil } from './wait-until.ts';
 
 export const EXAMPLES = [
@@ -57,28 +57,9 @@ export async function startProxy(
   if (outside !== undefined) throw new Error(`${file}: ${outside} was not replaced by a loopback address`);
   writeFileSync(join(folder, file), edit(text));
 
-  const child = spawn(program, [program === 'nginx' ? '-c' : '-f', join(folder, file)], {
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  const closed = once(child, 'close');
-  const kill = (): boolean => child.kill();
-  process.once('exit', kill);
-  let log = '';
-  child.stderr.on('data', (chunk) => {
-    log += chunk;
-  });
-  await waitUntil(
-    async () => child.exitCode !== null || send({ port, path: '/favicon.ico' }),
-    `${program} to listen`,
-  );
-  if (child.exitCode !== null) throw new Error(`${program} has ended: ${log}`);
-  return {
-    port,
-    log: () => log,
-    async stop() {
-      process.off('exit', kill);
-      kill();
-      await closed;
-    },
-  };
+  // After SIGKILL, the worker processes of nginx would keep running.
+  const proxy = new Program(program, [program === 'nginx' ? '-c' : '-f', join(folder, file)], { killSignal: 'SIGTERM' });
+  await waitUntil(() => proxy.exit ?? send({ port, path: '/favicon.ico' }), `${program} to listen`);
+  if (proxy.exit !== null) throw new Error(`${program} has ended: ${proxy.log}`);
+  return { port, log: () => proxy.log, stop: async () => void (await proxy.end('SIGTERM')) };
 }

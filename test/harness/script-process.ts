@@ -13,20 +13,25 @@ export interface Exit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A running `metad`, or another script of this repository. It is killed when the test process ends. */
-export class ScriptProcess {
+interface ProgramOptions {
+  /** Variables in addition to {@link testEnvironment}. */
+  readonly env?: NodeJS.ProcessEnv;
+  readonly cwd?: string;
+  /** The signal that the program gets when the test process ends. */
+  readonly killSignal?: NodeJS.Signals;
+}
+
+/** A running program that a test has started. It is killed when the test process ends. */
+export class Program {
   readonly exited: Promise<Exit>;
   #exit: Exit | null = null;
   #log = '';
   readonly #child: ChildProcess;
 
-  constructor(script: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-    const [command, ...flags] = script.endsWith('.sh') ? ['bash'] : NODE;
-    this.#child = spawn(command, [...flags, script, ...args], {
-      env: testEnvironment(env),
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    running.add(this.#child);
+  constructor(command: string, args: readonly string[], options: ProgramOptions = {}) {
+    const { env = {}, cwd, killSignal = 'SIGKILL' } = options;
+    this.#child = spawn(command, args, { cwd, env: testEnvironment(env), stdio: ['ignore', 'pipe', 'pipe'] });
+    running.set(this.#child, killSignal);
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
         this.#log = (this.#log + text).slice(-MAX_LOG_CHARS);
@@ -66,6 +71,14 @@ export class ScriptProcess {
   }
 }
 
+/** A running `metad`, or another script of this repository. */
+export class ScriptProcess extends Program {
+  constructor(script: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
+    const [command, ...flags] = script.endsWith('.sh') ? ['bash'] : NODE;
+    super(command, [...flags, script, ...args], { env });
+  }
+}
+
 export function spawnMetad(args: readonly string[], env?: NodeJS.ProcessEnv): ScriptProcess {
   return new ScriptProcess(METAD, args, env);
 }
@@ -87,10 +100,10 @@ export function testEnvironment(more: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(inherited), ...TEST_SETTINGS, ...more };
 }
 
-const running = new Set<ChildProcess>();
+const running = new Map<ChildProcess, NodeJS.Signals>();
 
 function killAll(): void {
-  for (const child of running) child.kill('SIGKILL');
+  for (const [child, signal] of running) child.kill(signal);
 }
 
 process.once('exit', killAll);

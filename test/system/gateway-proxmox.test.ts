@@ -1,12 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { buildGateway } from '../harness/agent.ts';
 import { ALL_FRAMES, HARMLESS, namesIn } from '../harness/frames.ts';
-import { METAD, METADCTL, testEnvironment } from '../harness/script-process.ts';
+import { METAD, METADCTL, Program } from '../harness/script-process.ts';
 import { writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL } from './debian.ts';
@@ -45,7 +43,7 @@ iface vmbr0 inet static
 let machines: Machines;
 let folder: string;
 let tls: { flags: string[]; ca: string };
-let node: ChildProcess | undefined;
+let node: Program | undefined;
 let changes = 0;
 
 const run = (script: string): Promise<string> =>
@@ -63,7 +61,7 @@ const untilStatus = (line: RegExp) =>
   waitUntil(async () => line.test(await run('metad-gateway status')), `${line}`);
 
 async function stopNode(): Promise<void> {
-  if (node?.kill('SIGKILL')) await once(node, 'close');
+  await node?.end('SIGKILL');
 }
 
 async function untilUp(): Promise<void> {
@@ -73,10 +71,7 @@ async function untilUp(): Promise<void> {
 
 async function startNode(): Promise<void> {
   const flags = ['--id', '1', '--data_dir', join(folder, 'data'), '--listen', '127.0.0.1:8080', ...tls.flags];
-  node = spawn('ip', ['netns', 'exec', machines.networkOf(HYPERVISOR), process.execPath, METAD, ...flags], {
-    env: testEnvironment({}),
-    stdio: 'ignore',
-  });
+  node = new Program('ip', ['netns', 'exec', machines.networkOf(HYPERVISOR), process.execPath, METAD, ...flags]);
   await untilMetric(/^metad_feature_level ([6-9]|\d\d)/m);
 }
 

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -6,6 +5,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import { ETCD_KEYS } from '../harness/other-stores.ts';
 import { reservePorts } from '../harness/ports.ts';
+import { Program } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { install } from './debian.ts';
 import { sh } from './shell.ts';
@@ -25,10 +25,8 @@ async function startEtcd(name: string, tls: readonly string[] = []) {
   const [url = '', peer = '', other = ''] = (await reservePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const secure = tls.length > 0 ? other.replace('http', 'https') : other;
   const urls = `--listen-client-urls ${url},${secure} --advertise-client-urls ${url} --listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer} --initial-cluster default=${peer}`;
-  const etcd = spawn('etcd', ['--data-dir', cluster.scratch(name), ...urls.split(' '), ...tls], {
-    stdio: 'ignore',
-  });
-  onTestFinished(() => void etcd.kill('SIGKILL'));
+  const etcd = new Program('etcd', ['--data-dir', cluster.scratch(name), ...urls.split(' '), ...tls]);
+  onTestFinished(() => void etcd.signal('SIGKILL'));
   const post = async (path: string, body: object) =>
     (await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok;
   await waitUntil(() => post('kv/range', { key: 'AA==' }).catch(() => false), 'etcd');

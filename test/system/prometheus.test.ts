@@ -11,7 +11,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import { sendRaw } from '../harness/raw-socket.ts';
-import { ScriptProcess } from '../harness/script-process.ts';
+import { Program } from '../harness/script-process.ts';
 import { authority, TestGateway } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { install } from './debian.ts';
@@ -29,7 +29,7 @@ const GUESTS = [1, 2, 3].map((host) => [`web-${host}`, `10.0.0.${host}`] as cons
 const cluster = useCluster();
 let folder = '';
 let disk: SmallDisk | null = null;
-let prometheus: ScriptProcess | null = null;
+let prometheus: Program | null = null;
 let port = 0;
 
 // Runs before the hook of `useCluster`, which removes the directories.
@@ -99,9 +99,8 @@ async function startPrometheus(): Promise<void> {
   ]);
   [port = 0] = await cluster.ports(1);
   const address = `--web.listen-address=127.0.0.1:${port}`;
-  const script = write('prometheus.sh', 'exec prometheus "$@"');
   const flags = [`--config.file=${config}`, `--storage.tsdb.path=${join(folder, 'series')}`, address];
-  prometheus = new ScriptProcess(script, flags);
+  prometheus = new Program('prometheus', flags);
 }
 
 type Series = { readonly metric: Readonly<Record<string, string>> };

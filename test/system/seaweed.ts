@@ -1,7 +1,6 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Program } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { BUCKET, type Keys, type S3Server, signedCurl } from './s3-server.ts';
@@ -58,8 +57,7 @@ export async function startSeaweed(): Promise<S3Server> {
     exec /proc/self/fd/9 server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=2000 -volume.max=50 \\
       -filer -filer.localSocket=${folder}/filer.sock -s3 -s3.config=s3.json -s3.localSocket=${socket} -s3.port.iceberg=0 &> log`;
   const isolated = ['unshare', '--net', '--mount', 'bash', '-ec', script];
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...isolated], { cwd: folder, stdio: 'ignore' });
-  const exited = once(child, 'exit');
+  const server = new Program('setpriv', ['--pdeathsig', 'KILL', ...isolated], { cwd: folder });
   const curl = signedCurl(socket, OWNER);
   await waitUntil(async () => typeof (await curl('', '-X', 'PUT')) === 'string', 'the bucket', 120_000);
   await curl(
@@ -77,8 +75,7 @@ export async function startSeaweed(): Promise<S3Server> {
     dropper: DROPPER,
     curl,
     async stop() {
-      child.kill('SIGKILL');
-      await exited;
+      await server.end('SIGKILL');
       rmSync(folder, { recursive: true });
     },
   };

@@ -1,7 +1,6 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Program } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { install } from './debian.ts';
 import { BUCKET, type Keys, type S3Server, signedCurl } from './s3-server.ts';
@@ -87,11 +86,9 @@ export async function startSwift(): Promise<S3Server> {
     socat UNIX-LISTEN:${socket},fork TCP:127.0.0.1:8080`;
   // No process outlives the first one of its namespace.
   const isolated = ['unshare', '--net', '--mount', '--pid', '--kill-child', 'bash', '-ec', script];
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...isolated], { cwd: folder, stdio: 'ignore' });
-  const exited = once(child, 'exit');
+  const server = new Program('setpriv', ['--pdeathsig', 'KILL', ...isolated], { cwd: folder });
   const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await exited;
+    await server.end('SIGKILL');
     rmSync(folder, { recursive: true, maxRetries: 10 });
   };
   const curl = signedCurl(socket, OWNER);

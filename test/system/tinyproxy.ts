@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reservePorts } from '../harness/ports.ts';
+import { Program } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { install } from './debian.ts';
 
@@ -19,19 +18,11 @@ export async function startTinyproxy(folder: string): Promise<Tinyproxy> {
   const [port] = await reservePorts(1);
   const config = join(folder, 'tinyproxy.conf');
   writeFileSync(config, `Listen 127.0.0.1\nPort ${port}\nBasicAuth metad hush\nLogLevel Info\n`);
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', 'tinyproxy', '-d', '-c', config]);
-  const exited = once(child, 'exit');
-  let log = '';
-  child.stdout.on('data', (chunk) => {
-    log += chunk;
-  });
-  await waitUntil(() => log.includes('Accepting connections'), 'tinyproxy');
+  const proxy = new Program('setpriv', ['--pdeathsig', 'KILL', 'tinyproxy', '-d', '-c', config]);
+  await waitUntil(() => proxy.log.includes('Accepting connections'), 'tinyproxy');
   return {
     host: `127.0.0.1:${port}`,
-    requests: () => log.match(/(?<=Request \(file descriptor \d+\): )\S+ \S+/g) ?? [],
-    stop() {
-      child.kill('SIGKILL');
-      return exited;
-    },
+    requests: () => proxy.log.match(/(?<=Request \(file descriptor \d+\): )\S+ \S+/g) ?? [],
+    stop: () => proxy.end('SIGKILL'),
   };
 }

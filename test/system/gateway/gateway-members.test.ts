@@ -1,11 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { buildGateway } from '../../harness/agent.ts';
-import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
+import { METAD, METADCTL, Program } from '../../harness/script-process.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { APT_INSTALL } from '../debian.ts';
@@ -33,7 +31,7 @@ const GUEST = `
 let machines: Machines;
 let folder: string;
 let tls: { flags: string[]; ca: string };
-const nodes = new Map<number, ChildProcess>();
+const nodes = new Map<number, Program>();
 const written: string[] = [];
 
 const addressOf = (id: number) => `10.0.0.3${id}`;
@@ -60,14 +58,12 @@ async function startNode(id: number, ...flags: string[]) {
   await besideNodes('ip', 'address', 'add', `${addressOf(id)}/24`, 'dev', 'eth0');
   const own = `--id ${id} --data_dir ${folder}/${id} --insecure --listen 127.0.0.1:808${id} --listen_manage ${addressOf(id)}:9611 --listen_cluster ${peerAddressOf(id)}`;
   const command = [process.execPath, METAD, ...own.split(' '), ...tls.flags, ...flags];
-  const options = { env: testEnvironment({}), stdio: 'ignore' } as const;
-  nodes.set(id, spawn('ip', ['netns', 'exec', machines.networkOf(OPERATOR), ...command], options));
+  nodes.set(id, new Program('ip', ['netns', 'exec', machines.networkOf(OPERATOR), ...command]));
   await waitUntil(() => besideNodes('curl', '-s', `${addressOf(id)}:9611/health`), `node ${id}`);
 }
 
 async function stopNode(id: number) {
-  const node = nodes.get(id);
-  if (node?.kill('SIGKILL')) await once(node, 'close');
+  await nodes.get(id)?.end('SIGKILL');
 }
 
 async function untilUp() {
