@@ -58,8 +58,10 @@ export async function startProxy(
   writeFileSync(join(folder, file), edit(text));
 
   // After SIGKILL, the worker processes of nginx would keep running.
-  const proxy = new Program(program, [program === 'nginx' ? '-c' : '-f', join(folder, file)], { killSignal: 'SIGTERM' });
-  await waitUntil(() => proxy.exit ?? send({ port, path: '/favicon.ico' }), `${program} to listen`);
+  const proxy = new Program(program, [program === 'nginx' ? '-c' : '-f', join(folder, file)], {
+    killSignal: 'SIGTERM',
+  });
+  await waitUntil(async () => proxy.exit ?? send({ port, path: '/favicon.ico' }), `${program} to listen`);
   if (proxy.exit !== null) throw new Error(`${program} has ended: ${proxy.log}`);
   return { port, log: () => proxy.log, stop: async () => void (await proxy.end('SIGTERM')) };
 }

@@ -8,7 +8,9 @@ test('a proxy cuts both sides, listens again on its port, and can stop without c
   await using server = net.createServer((socket) => socket.pipe(socket));
   const [port = 0, proxyPort = 0] = await reservePorts(2);
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  const proxy = await new TcpProxy({ port }, (client, connect) => client.pipe(connect()).pipe(client)).listen(proxyPort);
+  const proxy = await new TcpProxy({ port }, (client, connect) => client.pipe(connect()).pipe(client)).listen(
+    proxyPort,
+  );
   const dial = () => net.connect(proxyPort, '127.0.0.1').resume();
   const open = async () => [dial(), ...(await once(server, 'connection'))] as [net.Socket, net.Socket];
 

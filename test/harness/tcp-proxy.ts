@@ -18,7 +18,9 @@ export class TcpProxy {
 
   constructor(target: Target, forward: Forward) {
     const connect = () => this.#track(net.connect({ host: '127.0.0.1', ...target }));
-    this.#server = net.createServer({ noDelay: target.noDelay }, (client) => forward(this.#track(client), connect));
+    this.#server = net.createServer({ noDelay: target.noDelay }, (client) =>
+      forward(this.#track(client), connect),
+    );
   }
 
   get port(): number {

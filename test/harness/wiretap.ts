@@ -28,7 +28,9 @@ export class Wiretap {
     const members = ids.map((id, index) => `${id}=127.0.0.1:${ports[index]}`).join(',');
     for (const [index, id] of ids.entries()) {
       const node = await cluster.add(id, '--initial_cluster', members, ...flagsOf(id));
-      const proxy = new TcpProxy({ port: node.ports.cluster }, (client, connect) => this.#tap(client, connect()));
+      const proxy = new TcpProxy({ port: node.ports.cluster }, (client, connect) =>
+        this.#tap(client, connect()),
+      );
       this.#proxies.push(await proxy.listen(ports[index]));
     }
     for (const id of ids) cluster.launch(id);

@@ -71,7 +71,14 @@ async function untilUp(): Promise<void> {
 
 async function startNode(): Promise<void> {
   const flags = ['--id', '1', '--data_dir', join(folder, 'data'), '--listen', '127.0.0.1:8080', ...tls.flags];
-  node = new Program('ip', ['netns', 'exec', machines.networkOf(HYPERVISOR), process.execPath, METAD, ...flags]);
+  node = new Program('ip', [
+    'netns',
+    'exec',
+    machines.networkOf(HYPERVISOR),
+    process.execPath,
+    METAD,
+    ...flags,
+  ]);
   await untilMetric(/^metad_feature_level ([6-9]|\d\d)/m);
 }
 

@@ -25,7 +25,9 @@ export class Proxies {
   /** Starts a proxy for a node's peer port. Returns the port of the proxy. */
   async route(peerPort: number): Promise<number> {
     const [port = 0] = await reservePorts(1);
-    const proxy = new TcpProxy({ port: peerPort, noDelay: true }, (caller, connect) => this.#accept(caller, connect(), peerPort));
+    const proxy = new TcpProxy({ port: peerPort, noDelay: true }, (caller, connect) =>
+      this.#accept(caller, connect(), peerPort),
+    );
     this.#proxies.push(await proxy.listen(port));
     return port;
   }

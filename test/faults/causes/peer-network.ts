@@ -27,7 +27,9 @@ export class PeerNetwork {
 
   /** Listens on `port` as the public address of node `id`, and forwards to its real port `target`. */
   async route(id: number, port: number, target: number): Promise<void> {
-    const proxy = new TcpProxy({ port: target, noDelay: true }, (caller, connect) => this.#accept(id, caller, connect));
+    const proxy = new TcpProxy({ port: target, noDelay: true }, (caller, connect) =>
+      this.#accept(id, caller, connect),
+    );
     this.#proxies.set(id, proxy);
     await proxy.listen(port);
   }
