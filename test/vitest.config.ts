@@ -87,7 +87,10 @@ export default defineConfig({
   root: new URL('..', import.meta.url).pathname,
   test: {
     globalSetup: './test/build-programs.ts',
-    setupFiles: './test/seed-properties.ts',
+    setupFiles: [
+      './test/seed-properties.ts',
+      ...(process.env.NODE_V8_COVERAGE ? ['./test/save-coverage.ts'] : []),
+    ],
     // Generous limits: tests wait for conditions, never for a fixed time.
     testTimeout: isLong ? 1_200_000 : 180_000,
     hookTimeout: 180_000,
