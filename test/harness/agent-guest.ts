@@ -1,9 +1,8 @@
-import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import net from 'node:net';
 import { join } from 'node:path';
 import { buildAgent } from './agent.ts';
-import { ScriptProcess } from './script-process.ts';
+import { Program } from './script-process.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 /** A machine with `metad-agent`: its folder, and its way to the nodes. */
 export class Guest {
@@ -13,9 +12,9 @@ export class Guest {
   onSent: ((text: string) => void) | null = null;
   /** The agent to start. Default: that of the current sources. */
   program: string | undefined;
-  readonly #servers: net.Server[] = [];
+  readonly #proxies: TcpProxy[] = [];
   readonly #nodes: string[] = [];
-  #agent: ScriptProcess | null = null;
+  #agent: Program | null = null;
 
   /** `address` is one of the loopback addresses. The nodes see it as the source of the agent's connections. */
   constructor(folder: string, address: string) {
@@ -54,25 +53,22 @@ export class Guest {
   /** Gives the agent these ports of 127.0.0.1 as its nodes. */
   async connect(ports: readonly number[]): Promise<void> {
     for (const port of ports) {
-      const server = net.createServer((inner) => {
-        const outer = net.connect({ host: '127.0.0.1', port, localAddress: this.address, noDelay: true });
-        inner.setNoDelay().pipe(outer).pipe(inner);
+      const proxy = new TcpProxy({ port, localAddress: this.address, noDelay: true }, (inner, connect) => {
+        const outer = connect();
+        inner.pipe(outer).pipe(inner);
         inner.on('data', (bytes) => this.onSent?.(bytes.toString()));
         inner.on('error', () => outer.destroy()).on('close', () => outer.destroy());
         outer.on('error', () => inner.resetAndDestroy());
       });
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-      this.#servers.push(server);
-      this.#nodes.push('-node', `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`);
+      this.#proxies.push(await proxy.listen());
+      this.#nodes.push('-node', `http://127.0.0.1:${proxy.port}`);
     }
   }
 
-  async start(...flags: string[]): Promise<ScriptProcess> {
+  async start(...flags: string[]): Promise<Program> {
     if (this.#nodes.length === 0) throw new Error('without a node, the agent would ask its default address');
-    const script = this.path('agent.sh');
-    writeFileSync(script, `exec '${this.program ?? (await buildAgent())}' "$@"\n`);
     const folders = ['-confdir', this.folder, '-state-dir', this.path('state')];
-    this.#agent = new ScriptProcess(script, [...this.#nodes, ...folders, ...flags]);
+    this.#agent = new Program(this.program ?? (await buildAgent()), [...this.#nodes, ...folders, ...flags]);
     return this.#agent;
   }
 
@@ -82,6 +78,6 @@ export class Guest {
 
   async close(): Promise<void> {
     await this.kill();
-    for (const server of this.#servers) server.close();
+    for (const proxy of this.#proxies) proxy.stopListening();
   }
 }
