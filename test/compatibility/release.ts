@@ -31,7 +31,8 @@ export interface StoredState {
 }
 
 export function readReleases(): { name: string; archive: string; surface: Surface; state: StoredState }[] {
-  return readdirSync(RELEASES_FOLDER).map((name) => {
+  const names = readdirSync(RELEASES_FOLDER).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  return names.map((name) => {
     const file = (base: string) => join(RELEASES_FOLDER, name, base);
     const read = (base: string) => JSON.parse(readFileSync(file(base), 'utf8'));
     return { name, archive: file('data.tar.gz'), surface: read('surface.json'), state: read('state.json') };

@@ -72,10 +72,11 @@ export class Round {
     );
   }
 
-  /** The releases of the voters that have reported. */
+  /** The releases of the voters that have reported, the oldest first. */
   get releases(): string[] {
     const ofVoters = [...this.reports].filter(([node]) => isVoter(this.start.membership, node));
-    return [...new Set(ofVoters.map(([, { release }]) => release))].sort();
+    const releases = new Set(ofVoters.map(([, { release }]) => release));
+    return [...releases].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   }
 
   /** A member that has another data directory in `current` is shown as absent, because the checked rows are gone. */
