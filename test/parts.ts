@@ -16,7 +16,7 @@ export const SLOW_IN_PACKAGES = [
   '*/test/**/*.model',
   'cluster-api/test/server/api/routes/cluster-app',
   'cluster-api/test/server/config/{load-config,tls-faults}',
-  'cluster-api/test/server/daemon/{daemon.write-costs,node-ports}',
+  'cluster-api/test/server/daemon/{daemon,daemon.write-costs,node-ports}',
   'cluster-api/test/server/node/calls/{forwarder,leader-calls}',
   'cluster-api/test/server/node/consensus/node',
   'cluster-api/test/server/node/founding/founding',

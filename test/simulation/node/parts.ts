@@ -22,6 +22,7 @@ import { SnapshotReceiving } from '../../../packages/cluster-api/src/server/node
 import { SnapshotSender } from '../../../packages/cluster-api/src/server/node/snapshots/sender.ts';
 import { supportedLevels } from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
 import { isSnapshotRequest } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
+import { TaskGroup } from '../../../packages/cluster-api/src/server/process/task-group.ts';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { DiskHealth } from './disk.ts';
 import type { VirtualHasher } from './hasher.ts';
@@ -155,10 +156,11 @@ export class Parts {
   }
 
   start(): void {
+    const tasks = new TaskGroup(this.#options.runtime);
     this.dataChecks.start();
     this.node.start();
-    this.#diskWatch.start();
-    this.slowness.start();
+    this.#diskWatch.start(tasks);
+    this.slowness.start(tasks);
     this.#compaction.start();
     this.#options.runtime.every(TICK, () => {
       if (this.node.state.damage === null) this.#compaction.tick();

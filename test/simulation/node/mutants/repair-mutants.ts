@@ -127,7 +127,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     name: 'repair-asked-once',
     story: 'A node asks for its repair only once, so a lost request leaves it without a state.',
     file: 'integrity/repair.ts',
-    edits: [{ from: 'runtime.every(ASK_INTERVAL_MS, () => this.#ask(objection))', to: 'null' }],
+    edits: [{ from: 'tasks.every(ASK_INTERVAL_MS, () => this.#ask(objection))', to: 'null' }],
     seed: 7,
   },
 ];

@@ -15,6 +15,7 @@ import { IdentityError } from '../node/membership/identity.ts';
 import { withLearnerId } from '../node/membership/learner-files.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
+import { startLearnerTicker } from './learner-ticker.ts';
 import { NodeParts } from './node-parts.ts';
 import { type BoundPorts, NodePorts } from './node-ports.ts';
 
@@ -129,7 +130,7 @@ export class Daemon {
   /** Starts peers and the consensus loop first, and serves clients last. */
   async #start(): Promise<void> {
     const parts = this.#parts;
-    const { store, reserve, node, router, clusterApi, transport } = parts;
+    const { tasks, store, reserve, node, router, clusterApi, transport } = parts;
     const { spareBytes, reserveBytes } = reserve.space;
     store.log.flagAsInUse();
     store.reserveLog(spareBytes - reserveBytes);
@@ -137,17 +138,17 @@ export class Daemon {
     parts.dataChecks.start();
     node.start();
     parts.moved.start(node, router);
-    parts.diskWatch.start();
-    parts.syncProbe.start();
-    parts.slownessWatch.start();
+    parts.diskWatch.start(tasks.untilDrain);
+    parts.syncProbe.start(tasks.untilDrain);
+    parts.slownessWatch.start(tasks.untilDrain);
+    parts.deletedFiles.start(tasks.untilDrain);
+    parts.clocks.start(tasks.untilDrain);
     store.startCheckpoints();
     parts.snapshots.start();
-    parts.digests.start();
-    parts.deletedFiles.start();
-    parts.clocks.start();
-    parts.peerDisks.start();
-    parts.learnerTicker.start();
-    parts.catchUpMark.follow(node, store);
+    parts.digests.start(tasks.untilNodeStops);
+    parts.peerDisks.start(tasks.untilStoreCloses);
+    startLearnerTicker(parts, tasks.untilCallsClose);
+    parts.catchUpMark.follow(node, store, tasks.untilNodeStops);
     node.onState(({ caughtUp }, last) => {
       if (caughtUp && !last.caughtUp && this.#config.start.type !== 'invited') void this.#loadClusterApi();
     });
@@ -239,13 +240,8 @@ export class Daemon {
    */
   async stop(): Promise<void> {
     const parts = this.#parts;
-    const { node, transport, router, backups, digests } = parts;
-    parts.self.stop();
-    parts.clocks.stop();
-    parts.diskWatch.stop();
-    parts.syncProbe.stop();
-    parts.slownessWatch.stop();
-    parts.deletedFiles.stop();
+    const { tasks, node, transport, router, backups, digests } = parts;
+    tasks.untilDrain.stop();
     this.#ports.drain();
     await parts.transferPolicy.leave();
     // Clients of a single node have no other node to go to.
@@ -256,7 +252,8 @@ export class Daemon {
     // only sets a time limit.
     const httpClosed = this.#ports.closeHttp();
     await Promise.race([httpClosed, node.until(() => false, graceTicks)]);
-    await parts.learnerTicker.stop();
+    tasks.untilCallsClose.stop();
+    await parts.ownMembership?.leaveIfAsked();
     // New calls get a definite refusal from now on. Later they would be cut off, with an unknown outcome.
     router.close();
     backups.stop();
@@ -266,14 +263,15 @@ export class Daemon {
     await node.until(() => router.openCalls + node.inFlight === 0, graceTicks);
     // Calls that still have no quorum return an unknown outcome.
     node.stop();
+    tasks.untilNodeStops.stop();
     // Tell the other nodes what this disk holds, so that they notice if the node restarts with less data.
     digests.report();
-    digests.stop();
     // The cluster port can't close before the connections to peers are closed.
     await transport.stop();
     parts.peerLog.stop();
     await Promise.all([httpClosed, clusterClosed, checksStopped, parts.snapshots.stop()]);
-    parts.peerDisks.stop();
+    tasks.untilStoreCloses.stop();
+    parts.peerDisks.save();
     parts.state.close();
     parts.store.close();
   }

@@ -1,6 +1,7 @@
 import type { Node } from '../node/consensus/node.ts';
 import type { InvitedLearners } from '../node/learners/invited-learners.ts';
 import type { LearnerMembership } from '../node/membership/learner-membership.ts';
+import type { TaskGroup } from '../process/task-group.ts';
 
 const TICK_MS = 250;
 
@@ -8,7 +9,7 @@ interface TickedParts {
   readonly node: Pick<Node, 'isStopped' | 'state' | 'fail'>;
   readonly learners: Pick<InvitedLearners, 'tick'>;
   /** Null unless this node is an invited learner. */
-  readonly ownMembership: Pick<LearnerMembership, 'start' | 'tick' | 'leaveIfAsked'> | null;
+  readonly ownMembership: Pick<LearnerMembership, 'start' | 'tick'> | null;
 }
 
 /**
@@ -16,29 +17,13 @@ interface TickedParts {
  * updates the voter list, which tells those learners whom to trust, and removes absent learners. An invited learner
  * saves its voter list.
  */
-export class LearnerTicker {
-  readonly #parts: TickedParts;
-  #timer: NodeJS.Timeout | null = null;
-
-  constructor(parts: TickedParts) {
-    this.#parts = parts;
-  }
-
-  start(): void {
-    const { node, learners, ownMembership } = this.#parts;
-    ownMembership?.start();
-    this.#timer = setInterval(() => {
-      try {
-        if (!node.isStopped && node.state.damage === null) (ownMembership ?? learners).tick();
-      } catch (error) {
-        node.fail(error);
-      }
-    }, TICK_MS);
-  }
-
-  /** Stops the timer. An invited learner with `leave_on_stop` then leaves the cluster. */
-  async stop(): Promise<void> {
-    if (this.#timer) clearInterval(this.#timer);
-    await this.#parts.ownMembership?.leaveIfAsked();
-  }
+export function startLearnerTicker({ node, learners, ownMembership }: TickedParts, tasks: TaskGroup): void {
+  ownMembership?.start();
+  tasks.every(TICK_MS, () => {
+    try {
+      if (!node.isStopped && node.state.damage === null) (ownMembership ?? learners).tick();
+    } catch (error) {
+      node.fail(error);
+    }
+  });
 }

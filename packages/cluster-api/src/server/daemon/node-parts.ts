@@ -42,8 +42,8 @@ import { type SupportedLevels, supportedLevels } from '../peers/handshake/peer-i
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
 import type { PeerHandlers } from '../peers/transport.ts';
 import { SYSTEM_RUNTIME } from '../process/runtime.ts';
+import { TaskGroup } from '../process/task-group.ts';
 import { createLeadershipParts } from './leadership-parts.ts';
-import { LearnerTicker } from './learner-ticker.ts';
 import { PeerGate } from './peer-gate.ts';
 import { Quarantine } from './quarantine.ts';
 
@@ -67,6 +67,14 @@ export interface NodePartsOptions {
 
 /** The parts of a node, connected to each other. The constructor starts none of them; see `Daemon`. */
 export class NodeParts {
+  /** The background tasks, grouped by the step of `Daemon.stop` that stops them. */
+  readonly tasks = {
+    untilDrain: new TaskGroup(SYSTEM_RUNTIME),
+    untilCallsClose: new TaskGroup(SYSTEM_RUNTIME),
+    /** A quarantine stops this group too. */
+    untilNodeStops: new TaskGroup(SYSTEM_RUNTIME),
+    untilStoreCloses: new TaskGroup(SYSTEM_RUNTIME),
+  } as const;
   readonly store: Store;
   readonly self: OwnIdentity;
   readonly catchUpMark: CatchUpMark;
@@ -87,7 +95,8 @@ export class NodeParts {
   readonly peerDisks: RememberedDisks;
   readonly node: Node;
   readonly learners: InvitedLearners;
-  readonly learnerTicker: LearnerTicker;
+  /** Null unless this node is an invited learner. */
+  readonly ownMembership: LearnerMembership | null;
   readonly snapshots: Snapshots;
   readonly dataChecks: DataChecks;
   readonly digests: DigestCheck;
@@ -125,6 +134,7 @@ export class NodeParts {
     this.#supportedLevels = supportedLevels(config.maxFeatureLevel);
     this.self = new OwnIdentity({
       ...options,
+      signal: this.tasks.untilDrain.signal,
       node: () => this.node,
       transport: () => this.transport,
     });
@@ -176,14 +186,12 @@ export class NodeParts {
     this.transferPolicy = leadership.transferPolicy;
     this.slownessWatch = leadership.slownessWatch;
     this.learners = this.#createLearners();
-    const ownMembership = this.#createOwnMembership();
-    this.transport = ownMembership?.transport ?? this.#createTransport();
-    this.learnerTicker = new LearnerTicker({ node: this.node, learners: this.learners, ownMembership });
+    this.ownMembership = this.#createOwnMembership();
+    this.transport = this.ownMembership?.transport ?? this.#createTransport();
     this.dataChecks = this.#createDataChecks();
     this.snapshots = this.#createSnapshots();
     this.digests = this.#createDigestCheck();
     this.deletedFiles = new DeletedFiles({
-      runtime: SYSTEM_RUNTIME,
       store,
       node: this.node,
       spareBytes: () => this.reserve.check().spareBytes,
@@ -231,7 +239,6 @@ export class NodeParts {
     });
   }
 
-  /** Null unless this node is an invited learner. */
   #createOwnMembership(): LearnerMembership | null {
     const { config, logger } = this.#options;
     if (config.start.type !== 'invited') return null;
@@ -252,7 +259,6 @@ export class NodeParts {
   #createDiskWatch(): DiskWatch {
     const { config, logger } = this.#options;
     return new DiskWatch({
-      runtime: SYSTEM_RUNTIME,
       self: config.id,
       reserve: this.reserve,
       disks: new MemberDisks({

@@ -1,16 +1,16 @@
 import type { Logger } from 'pino';
 import type { CallRouter } from '../node/calls/call-router.ts';
-import type { DigestCheck } from '../node/checks/digest-check.ts';
 import type { Node } from '../node/consensus/node.ts';
 import type { DataChecks } from '../node/integrity/data-checks.ts';
 import { writeQuarantine } from '../node/membership/data-directory.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { TcpTransport } from '../peers/tcp-transport.ts';
+import type { TaskGroup } from '../process/task-group.ts';
 
 interface StoppedParts {
+  readonly tasks: { readonly untilNodeStops: TaskGroup };
   readonly node: Pick<Node, 'state' | 'quarantine'>;
   readonly dataChecks: Pick<DataChecks, 'stop'>;
-  readonly digests: Pick<DigestCheck, 'stop'>;
   readonly router: Pick<CallRouter, 'close'>;
   readonly snapshots: Pick<Snapshots, 'stop'>;
   readonly transport: Pick<TcpTransport, 'stop'>;
@@ -49,9 +49,9 @@ export class Quarantine {
   }
 
   #enter(message: string): void {
-    const { node, dataChecks, digests, router, snapshots, transport } = this.#parts;
+    const { tasks, node, dataChecks, router, snapshots, transport } = this.#parts;
     const { dataDir, logger, onFault } = this.#options;
-    digests.stop();
+    tasks.untilNodeStops.stop();
     node.quarantine(message);
     router.close();
     void dataChecks.stop();

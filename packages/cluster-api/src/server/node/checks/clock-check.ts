@@ -1,6 +1,7 @@
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { ClockReading } from '../../peers/transport.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import { ClusterClock } from './cluster-clock.ts';
 
 export interface ClockCheckOptions {
@@ -37,7 +38,6 @@ export class ClockCheck {
   #offsetMs: number | null = null;
   /** The time of the last write in the state when this node started. */
   readonly #firstStamp: number;
-  #ticker: NodeJS.Timeout | null = null;
 
   constructor(options: ClockCheckOptions) {
     this.#options = options;
@@ -46,13 +46,8 @@ export class ClockCheck {
     this.#readOwnClock();
   }
 
-  start(): void {
-    this.#ticker = setInterval(() => this.#check(), INTERVAL_MS);
-  }
-
-  stop(): void {
-    if (this.#ticker) clearInterval(this.#ticker);
-    this.#ticker = null;
+  start(tasks: TaskGroup): void {
+    tasks.every(INTERVAL_MS, () => this.#check());
   }
 
   receive(reading: ClockReading, from: NodeId): void {

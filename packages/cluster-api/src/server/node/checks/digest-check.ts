@@ -2,6 +2,7 @@ import type { AppliedBatch } from '@metad/kv-store';
 import type { LogIndex, Membership, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { DigestMark } from '../../peers/wire/frame.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 
 /**
  * A mark is a log index that is a multiple of this number. Applied batches end at each mark, so that every node has a
@@ -40,20 +41,14 @@ export class DigestCheck {
   /** The peers that differ, and the index where that was last found. */
   readonly #differingPeers = new Map<NodeId, LogIndex>();
   #lastMark: DigestMark | null = null;
-  #ticker: NodeJS.Timeout | null = null;
   #hasDiverged = false;
 
   constructor(options: DigestCheckOptions) {
     this.#options = options;
   }
 
-  start(): void {
-    this.#ticker = setInterval(() => this.report(), REPORT_INTERVAL_MS);
-  }
-
-  stop(): void {
-    if (this.#ticker) clearInterval(this.#ticker);
-    this.#ticker = null;
+  start(tasks: TaskGroup): void {
+    tasks.every(REPORT_INTERVAL_MS, () => this.report());
   }
 
   /**

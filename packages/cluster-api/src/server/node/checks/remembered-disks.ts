@@ -13,6 +13,7 @@ import {
 import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { DigestMark } from '../../peers/wire/frame.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 
 // A disk mark (`DiskMark`) is a lower bound for what a node has on its disk: a term and log indexes, taken from the
 // node's own messages. An instance is the random id of a data directory.
@@ -50,7 +51,6 @@ export class RememberedDisks {
    */
   #ownMark: DiskMark;
   #isSaved = true;
-  #ticker: NodeJS.Timeout | null = null;
 
   constructor(options: RememberedDisksOptions) {
     this.#options = options;
@@ -59,21 +59,14 @@ export class RememberedDisks {
     this.#ownMark = this.#markAtStart;
   }
 
-  start(): void {
-    this.#ticker = setInterval(() => {
+  start(tasks: TaskGroup): void {
+    tasks.every(SAVE_INTERVAL_MS, () => {
       try {
-        this.#save();
+        this.save();
       } catch (error) {
         this.#options.onFault(error);
       }
-    }, SAVE_INTERVAL_MS);
-  }
-
-  /** Saves the last changes. Throws a StoreError if that fails. */
-  stop(): void {
-    if (this.#ticker) clearInterval(this.#ticker);
-    this.#ticker = null;
-    this.#save();
+    });
   }
 
   /** What this node remembers of a peer's disk. */
@@ -133,9 +126,9 @@ export class RememberedDisks {
 
   /**
    * Saves the marks of members, and drops all others. A node that is added again starts with the leader's data, so its
-   * old mark does not apply.
+   * old mark does not apply. Throws a StoreError.
    */
-  #save(): void {
+  save(): void {
     if (this.#isSaved) return;
     const { nodes } = this.#options.membership();
     for (const node of this.#disks.keys()) if (!nodes.has(node)) this.#disks.delete(node);

@@ -1,10 +1,9 @@
 import type { Membership, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { DiskReserve, DiskSpace } from './disk-reserve.ts';
 
 export interface DiskWatchOptions {
-  readonly runtime: Runtime;
   readonly self: NodeId;
   readonly reserve: Pick<DiskReserve, 'space' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'> &
     Partial<Pick<DiskReserve, 'blockedWalBytes'>>;
@@ -33,7 +32,6 @@ const REPORT_CHECKS = 4;
 export class DiskWatch implements DiskAccess {
   readonly disks: MemberDisks;
   readonly #options: DiskWatchOptions;
-  #ticker: Timer | null = null;
   #checks = 0;
   #isLoggedShort = false;
   #isLoggedBlocked = false;
@@ -44,14 +42,9 @@ export class DiskWatch implements DiskAccess {
     this.disks = options.disks;
   }
 
-  start(): void {
+  start(tasks: TaskGroup): void {
     this.#reportSpace();
-    this.#ticker = this.#options.runtime.every(CHECK_INTERVAL_MS, () => this.#check());
-  }
-
-  stop(): void {
-    this.#ticker?.cancel();
-    this.#ticker = null;
+    tasks.every(CHECK_INTERVAL_MS, () => this.#check());
   }
 
   /**

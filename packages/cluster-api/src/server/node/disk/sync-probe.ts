@@ -2,6 +2,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 
 export interface SyncProbeOptions {
   readonly dataDir: string;
@@ -22,7 +23,6 @@ const HANGING_INTERVALS = 4;
 /** Syncs the log while nothing is written. Otherwise only the next write would show that the disk is slow or hangs. */
 export class SyncProbe {
   readonly #options: SyncProbeOptions;
-  #ticker: NodeJS.Timeout | null = null;
   #lastIndex = 0;
   /** For how many intervals the probe has run. null: none runs. */
   #intervals: number | null = null;
@@ -37,21 +37,16 @@ export class SyncProbe {
     return this.#fault;
   }
 
-  start(): void {
-    this.#ticker = setInterval(() => this.#check(), INTERVAL_MS);
+  start(tasks: TaskGroup): void {
+    tasks.every(INTERVAL_MS, () => this.#check(tasks.signal));
   }
 
-  stop(): void {
-    if (this.#ticker) clearInterval(this.#ticker);
-    this.#ticker = null;
-  }
-
-  #check(): void {
+  #check(stopped: AbortSignal): void {
     const index = this.#options.lastIndex();
     if (this.#intervals !== null) {
       this.#intervals += 1;
       if (this.#intervals === HANGING_INTERVALS) this.#report('an fsync of the Raft log is hanging');
-    } else if (index === this.#lastIndex || this.#fault !== null) void this.#probe();
+    } else if (index === this.#lastIndex || this.#fault !== null) void this.#probe(stopped);
     this.#lastIndex = index;
   }
 
@@ -59,8 +54,9 @@ export class SyncProbe {
    * Syncs the log's write-ahead file through a separate handle, so that the log's own handle still gets each error.
    * SQLite has no lock on this file, so closing the handle releases no lock.
    */
-  async #probe(): Promise<void> {
+  async #probe(stopped: AbortSignal): Promise<void> {
     this.#intervals = 0;
+    let fault: string | null = null;
     try {
       const handle = await open(join(this.#options.dataDir, 'log.db-wal'), 'r+');
       const onSynced = this.#options.onSync();
@@ -68,15 +64,15 @@ export class SyncProbe {
         .datasync()
         .finally(onSynced)
         .finally(() => handle.close());
-      this.#report(null);
     } catch (error) {
-      this.#report(`an fsync of the log fails (${reasonOf(error)})`);
+      fault = `an fsync of the log fails (${reasonOf(error)})`;
     }
+    if (!stopped.aborted) this.#report(fault);
     this.#intervals = null;
   }
 
   #report(fault: string | null): void {
-    if (fault === this.#fault || this.#ticker === null) return;
+    if (fault === this.#fault) return;
     this.#fault = fault;
     if (fault === null) this.#options.logger.info('fsync works again on the disk of this node');
     else this.#options.logger.warn(`${fault}: check the disk of this node`);

@@ -1,8 +1,8 @@
-import { setTimeout } from 'node:timers/promises';
 import type { FoundingProposal, NodeIdentity } from '@metad/kv-store';
 import type { NodeId } from '@metad/raft-core';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 import type { IdentifyOutcome } from '../../peers/transport.ts';
+import { pause, SYSTEM_RUNTIME } from '../../process/runtime.ts';
 import { Founding, type MemberProbe } from './founding.ts';
 
 const IDENTIFY_TIMEOUT_MS = 2_000;
@@ -28,6 +28,8 @@ export interface FoundingLoopOptions {
   readonly found: (proposal: FoundingProposal) => void;
   /** Reports what this node is waiting for, for the log and `/ready`. Null means that the node is no longer waiting. */
   readonly onWait: (reason: string | null) => void;
+  /** Stops the loop. */
+  readonly signal: AbortSignal;
 }
 
 /**
@@ -37,7 +39,6 @@ export interface FoundingLoopOptions {
 export class FoundingLoop {
   readonly #options: FoundingLoopOptions;
   readonly #founding: Founding;
-  readonly #abort = new AbortController();
   #reason: string | null = null;
   #roundsWithoutNews = 0;
 
@@ -53,26 +54,18 @@ export class FoundingLoop {
     return this.#founding.view;
   }
 
-  start(): void {
-    void this.#run();
-  }
-
-  stop(): void {
-    this.#abort.abort();
-  }
-
   /** See {@link Founding.allow}. */
   allow(without: readonly NodeId[]): string | null {
     this.#roundsWithoutNews = 0;
     return this.#founding.allow(without);
   }
 
-  async #run(): Promise<void> {
-    const { isEmpty, onWait } = this.#options;
+  async run(): Promise<void> {
+    const { isEmpty, onWait, signal } = this.#options;
     const began = performance.now();
     while (isEmpty()) {
       const probes = await this.#probe();
-      if (this.#abort.signal.aborted) return;
+      if (signal.aborted) return;
       // A member may have added this node meanwhile.
       if (!isEmpty()) break;
       const reason = this.#takeStep(probes);
@@ -109,11 +102,8 @@ export class FoundingLoop {
   async #pause(reason: string): Promise<void> {
     this.#roundsWithoutNews = reason === this.#reason ? this.#roundsWithoutNews + 1 : 1;
     this.#reason = reason;
-    const { signal } = this.#abort;
     const pauseMs = Math.min(MAX_PAUSE_MS, PAUSE_MS * this.#roundsWithoutNews);
-    await setTimeout(pauseMs, undefined, { signal }).catch((error: unknown) => {
-      if (!signal.aborted) throw error;
-    });
+    await pause(SYSTEM_RUNTIME, pauseMs, this.#options.signal);
   }
 }
 

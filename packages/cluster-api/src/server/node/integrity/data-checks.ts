@@ -4,6 +4,7 @@ import type { Comparison, LastRepair } from '@metad/metad-api/client';
 import type { LogIndex, NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
+import { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 import { DAMAGED } from '../consensus/node-state.ts';
 import type { MetricRegistry } from '../metrics/metric-registry.ts';
@@ -17,8 +18,8 @@ import { RepairSource } from './repair-source.ts';
 import { Suspicion } from './suspicion.ts';
 
 export interface DataChecksOptions
-  extends Pick<ComparisonsOptions, 'intervalMs' | 'metrics'>,
-    Omit<RepairOptions, 'node' | 'peers' | 'onRepaired'> {
+  extends Pick<ComparisonsOptions, 'runtime' | 'intervalMs' | 'metrics'>,
+    Omit<RepairOptions, 'tasks' | 'node' | 'peers' | 'onRepaired'> {
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
@@ -44,6 +45,7 @@ export class DataChecks {
   readonly suspicion: Suspicion;
   readonly drift: DriftCheck;
   readonly #options: DataChecksOptions;
+  readonly #tasks: TaskGroup;
   readonly #peers: ComparisonPeers;
   readonly #source: RepairSource;
   readonly #renewal: Renewal;
@@ -52,7 +54,9 @@ export class DataChecks {
     const { runtime, node, store } = options;
     const now = () => runtime.now();
     const peers = new ComparisonPeers({ ...options, now });
+    const tasks = new TaskGroup(runtime);
     this.#options = options;
+    this.#tasks = tasks;
     this.#peers = peers;
     this.comparisons = new Comparisons({
       ...options,
@@ -61,10 +65,10 @@ export class DataChecks {
       onOutvoted: (reason, round) => this.repair.outvoted(reason, round),
       onCorrupt: (reason, round) => this.repair.corrupt(reason, round),
     });
-    this.repair = new Repair({ ...options, peers, onRepaired: () => this.#announceRepair() });
-    this.#renewal = new Renewal(options);
+    this.repair = new Repair({ ...options, tasks, peers, onRepaired: () => this.#announceRepair() });
+    this.#renewal = new Renewal({ ...options, tasks });
     this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
-    this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
+    this.suspicion = new Suspicion({ ...options, tasks, comparisons: this.comparisons });
     const compare = async () =>
       ((await this.comparisons.confirm())?.verdict.result ?? 'incomplete') !== 'incomplete';
     const votersKey = () => {
@@ -104,9 +108,7 @@ export class DataChecks {
 
   /** Resolves when no thread reads the state any more. */
   stop(): Promise<void> {
-    this.repair.stop();
-    this.suspicion.stop();
-    this.#renewal.stop();
+    this.#tasks.stop();
     return this.comparisons.stop();
   }
 

@@ -2,7 +2,7 @@ import { encodeCommand, type StateMachine, type Store } from '@metad/kv-store';
 import { RENEWAL_LEVEL } from '@metad/kv-store/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
-import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 
 /**
@@ -22,7 +22,7 @@ export interface RenewalOptions {
     readonly state: Pick<StateMachine, 'featureLevel'>;
   };
   readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
-  readonly runtime: Pick<Runtime, 'after'>;
+  readonly tasks: TaskGroup;
 }
 
 /**
@@ -39,7 +39,7 @@ export class Renewal {
    * The pause after a renewal for an invited learner. If `isWanted` is set, another renewal follows when the pause
    * ends.
    */
-  #pause: { readonly timer: Timer; isWanted: boolean } | null = null;
+  #pause: { isWanted: boolean } | null = null;
   #openTasks = 0;
   /** Whether the leader may not know of an open task. */
   #tellsLeader = false;
@@ -65,20 +65,16 @@ export class Renewal {
     this.#addTask();
   }
 
-  stop(): void {
-    this.#pause?.timer.cancel();
-  }
-
   get #isPending(): boolean {
     return this.#openTasks > 0 || this.#pause?.isWanted === true;
   }
 
   #addTaskAndPause(): void {
-    const timer = this.#options.runtime.after(INVITED_PAUSE_MS, () => {
+    this.#options.tasks.after(INVITED_PAUSE_MS, () => {
       if (this.#pause?.isWanted) this.#addTaskAndPause();
       else this.#pause = null;
     });
-    this.#pause = { timer, isWanted: false };
+    this.#pause = { isWanted: false };
     this.#addTask();
   }
 

@@ -11,7 +11,8 @@ import type { LastRepair } from '@metad/metad-api/client';
 import { compareLogId, logIndex, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
-import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Timer } from '../../process/runtime.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ComparisonPeers } from './peers.ts';
@@ -26,7 +27,7 @@ const MAX_WAITING_BYTES = 256 * 1024 * 1024;
 const NO_ENTRY = logIndex(Number.MAX_SAFE_INTEGER);
 
 export interface RepairOptions {
-  readonly runtime: Runtime;
+  readonly tasks: TaskGroup;
   readonly node: Pick<
     Node,
     'id' | 'state' | 'status' | 'suspend' | 'resume' | 'onState' | 'isStopped' | 'fail'
@@ -97,11 +98,6 @@ export class Repair {
   start(): void {
     const { damage } = this.#options.store;
     if (damage !== null) this.#begin(damage, this.#findObjection());
-  }
-
-  stop(): void {
-    this.#ticker?.cancel();
-    this.#ticker = null;
   }
 
   /** The consistency check has shown that this node's rows are wrong. */
@@ -225,12 +221,12 @@ export class Repair {
   }
 
   #begin(damage: string, objection: string | null): void {
-    const { runtime, node, store, logger } = this.#options;
+    const { tasks, node, store, logger } = this.#options;
     logger.error(`this node serves nothing until it is repaired, because ${damage}`);
     node.suspend(damage);
     this.#hasWarned = false;
     this.#logBytesAtStart = store.log.size().bytes;
-    this.#ticker = runtime.every(ASK_INTERVAL_MS, () => this.#ask(objection));
+    this.#ticker = tasks.every(ASK_INTERVAL_MS, () => this.#ask(objection));
     this.#ask(objection);
   }
 
@@ -255,7 +251,7 @@ export class Repair {
 
   #finish(): void {
     const { store, logger, onRepaired } = this.#options;
-    this.stop();
+    this.#ticker?.cancel();
     logger.warn(
       // The file gets this name a moment later, when no thread reads it any more.
       { kept: store.damagedFile && join(dirname(store.damagedFile), DAMAGED_STATE) },

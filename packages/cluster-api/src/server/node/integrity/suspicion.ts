@@ -1,7 +1,8 @@
 import { type Store, StoreError } from '@metad/kv-store';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
-import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Runtime } from '../../process/runtime.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 import type { Comparisons } from './comparisons.ts';
 import { mayComeFrom } from './errors.ts';
@@ -16,7 +17,8 @@ const PATIENCE_MS = 60_000;
 const DISPUTE_MS = 5 * 60_000;
 
 export interface SuspicionOptions {
-  readonly runtime: Pick<Runtime, 'now' | 'after'>;
+  readonly runtime: Pick<Runtime, 'now'>;
+  readonly tasks: TaskGroup;
   readonly node: Pick<Node, 'id' | 'state' | 'isStopped' | 'halt'>;
   readonly store: Pick<Store, 'canRepair' | 'stateFile'>;
   readonly comparisons: Pick<Comparisons, 'confirm'>;
@@ -36,8 +38,6 @@ export class Suspicion {
   /** The state file that has already had one corruption error without consequences: see `#endOrForgive`. */
   #forgiven: string | null = null;
   #lastLogged = '';
-  #pause: Timer | null = null;
-  #isStopped = false;
 
   constructor(options: SuspicionOptions) {
     this.#options = options;
@@ -75,27 +75,20 @@ export class Suspicion {
     else [this.#forgiven, this.#suspect] = [file, null];
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#pause?.cancel();
-  }
-
   /**
    * Resolves to true if a consistency check confirms the rows, or if none gives a verdict in time. Resolves to false if
    * the rows are outvoted or replaced, or if the node has stopped.
    */
   async #isCleared(file: string): Promise<boolean> {
-    const { runtime, node, store, comparisons } = this.#options;
+    const { runtime, tasks, node, store, comparisons } = this.#options;
     let deadline = runtime.now() + PATIENCE_MS;
     for (;;) {
       const verdict = (await comparisons.confirm())?.verdict.nodes.get(node.id);
-      if (this.#isStopped || store.stateFile !== file || verdict === 'outvoted') return false;
+      if (tasks.signal.aborted || store.stateFile !== file || verdict === 'outvoted') return false;
       const pauseMs = verdict === 'disputed' ? DISPUTE_MS : RETRY_MS;
       if (verdict === 'disputed') deadline = runtime.now() + DISPUTE_MS + PATIENCE_MS;
       if (verdict === 'agrees' || runtime.now() >= deadline) return true;
-      await new Promise<void>((resolve) => {
-        this.#pause = runtime.after(pauseMs, resolve);
-      });
+      await new Promise<void>((resolve) => tasks.after(pauseMs, resolve));
     }
   }
 }

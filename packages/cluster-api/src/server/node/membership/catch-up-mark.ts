@@ -4,6 +4,7 @@ import { namingFile, type Store, unlessFull } from '@metad/kv-store';
 import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { voters } from '@metad/raft-core';
 import { logIdText, readLogIdText } from '../../peers/handshake/peer-identity.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 
 /**
@@ -74,7 +75,7 @@ export class CatchUpMark {
    * Tells the node of a saved removal, and keeps the mark up to date. If the restore that has left a node behind is
    * rolled back, a leader ends that state as it ends a removal. `LearnerMembership` reports the refusals of an invited learner.
    */
-  follow(node: Node, store: Pick<Store, 'state'>): void {
+  follow(node: Node, store: Pick<Store, 'state'>, tasks: TaskGroup): void {
     const update = (): void => {
       if (node.isStopped) return;
       const { isRemoved, caughtUp } = node.state;
@@ -89,7 +90,7 @@ export class CatchUpMark {
       }
     };
     node.onState(update);
-    setInterval(update, RETRY_MS).unref();
+    tasks.every(RETRY_MS, update);
     const membership = readLogIdText(this.#notes.get('removed'));
     if (membership !== null && node.version > 0) node.peerEvents.notMember(membership);
     if (this.#notes.has('leftBehind'))

@@ -18,6 +18,8 @@ export interface OwnIdentityOptions {
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
   readonly logger: Logger;
+  /** Stops the attempts to bootstrap or join a cluster. */
+  readonly signal: AbortSignal;
   /** These are functions because the node and the transport need the identity, and are therefore created later. */
   readonly node: () => Node;
   readonly transport: () => Pick<PeerTransport, 'identify'>;
@@ -69,11 +71,7 @@ export class OwnIdentity {
     if (proposal !== undefined && proposal.cluster === cluster) {
       this.#options.node().bootstrap(proposal.membership);
     }
-    if (cluster === null) this.#loop?.start();
-  }
-
-  stop(): void {
-    this.#loop?.stop();
+    if (cluster === null) void this.#loop?.run();
   }
 
   /** Implements `metadctl found`: allows a new cluster without these members. Returns null, or why that is not possible. */
@@ -93,7 +91,7 @@ export class OwnIdentity {
   }
 
   #createJoinLoop(): JoinLoop | null {
-    const { config, advertise, credentials, logger } = this.#options;
+    const { config, advertise, credentials, signal, logger } = this.#options;
     if (config.start.type !== 'join') return null;
     return new JoinLoop({
       members: config.start.members,
@@ -102,12 +100,13 @@ export class OwnIdentity {
       token: credentials.token,
       security: credentials,
       isMember: () => this.#identity.cluster !== null,
+      signal,
       logger,
     });
   }
 
   #createFoundingLoop(members: ReadonlyMap<NodeId, string>): FoundingLoop {
-    const { config, node, transport } = this.#options;
+    const { config, node, transport, signal } = this.#options;
     return new FoundingLoop({
       identity: this.#identity,
       members,
@@ -118,6 +117,7 @@ export class OwnIdentity {
       agree: (proposal) => this.#save({ ...this.#identity, proposal }),
       found: (proposal) => this.#found(proposal),
       onWait: (reason) => node().waitFor(reason),
+      signal,
     });
   }
 

@@ -1,4 +1,3 @@
-import { setTimeout } from 'node:timers/promises';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -11,6 +10,7 @@ import {
   type SignedHeaders,
   SignedRequest,
 } from '../../peers/handshake/cluster-token.ts';
+import { pause, SYSTEM_RUNTIME } from '../../process/runtime.ts';
 
 /** Header of a request to join: `[ID, "HOST:PORT"]`. With a cluster token, the request and its response are signed. */
 export const JOIN = 'x-metad-join';
@@ -32,6 +32,8 @@ export interface JoinLoopOptions {
   readonly security: Pick<LinkSecurity, 'waysToConnect'>;
   /** Whether a member has connected to this node: then it belongs to the cluster. */
   readonly isMember: () => boolean;
+  /** Stops the loop. */
+  readonly signal: AbortSignal;
   readonly logger: Logger;
 }
 
@@ -44,27 +46,18 @@ interface JoinAnswer {
 /** Implements `--join`: asks one member after the other to add this node as a learner, until a member connects to it. */
 export class JoinLoop {
   readonly #options: JoinLoopOptions;
-  readonly #abort = new AbortController();
 
   constructor(options: JoinLoopOptions) {
     this.#options = options;
   }
 
-  start(): void {
-    void this.#run();
-  }
-
-  stop(): void {
-    this.#abort.abort();
-  }
-
-  async #run(): Promise<void> {
-    const { members, logger, isMember } = this.#options;
+  async run(): Promise<void> {
+    const { members, logger, isMember, signal } = this.#options;
     const logged = new Map<string, string>();
-    for (let attempt = 0; !this.#abort.signal.aborted && !isMember(); attempt += 1) {
+    for (let attempt = 0; !signal.aborted && !isMember(); attempt += 1) {
       const member = members[attempt % members.length] ?? '';
       const answer = await this.#ask(member);
-      if (this.#abort.signal.aborted) return;
+      if (signal.aborted) return;
       const isNews = logged.get(member) !== answer.text;
       const level = !isNews ? 'debug' : answer.added ? 'info' : 'warn';
       logger[level](
@@ -74,7 +67,7 @@ export class JoinLoop {
           : 'this node has not been added to the cluster yet; retrying the join request',
       );
       logged.set(member, answer.text);
-      await this.#pause();
+      await pause(SYSTEM_RUNTIME, RETRY_MS, signal);
     }
   }
 
@@ -123,20 +116,12 @@ export class JoinLoop {
       headers: sent,
       headersTimeoutMs: ANSWER_TIMEOUT_MS,
       silenceTimeoutMs: ANSWER_TIMEOUT_MS,
-      signal: this.#abort.signal,
+      signal: this.#options.signal,
       ways: this.#options.security.waysToConnect(null),
     });
     return {
       headers: answer.headers,
       text: `${answer.statusCode}: ${await readStart(answer, MAX_ANSWER_BYTES)}`,
     };
-  }
-
-  /** Returns early when the loop is stopped. */
-  async #pause(): Promise<void> {
-    const { signal } = this.#abort;
-    await setTimeout(RETRY_MS, undefined, { signal }).catch((error: unknown) => {
-      if (!signal.aborted) throw error;
-    });
   }
 }

@@ -2,7 +2,8 @@ import { majority, type NodeId, type RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SpeedHandlers } from '../../peers/transport.ts';
 import type { SpeedReport } from '../../peers/wire/speed-report.ts';
-import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Runtime } from '../../process/runtime.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 import type { TransferPolicy } from '../leadership/transfer-policy.ts';
 import type { VoterConditions } from '../leadership/voter-conditions.ts';
@@ -82,25 +83,24 @@ export class SlownessWatch implements SpeedHandlers {
   #leadership = { term: 0, since: 0 };
   #lastAttempt: TransferAttempt | null = null;
   #lastLeader: NodeId | null = null;
-  #ticker: Timer | null = null;
 
   constructor(options: SlownessWatchOptions) {
     this.#options = options;
     this.#updateMetrics();
   }
 
-  start(): void {
-    const { runtime, meter, node } = this.#options;
-    this.#ticker = runtime.every(METER_TICK_MS, () => {
+  start(tasks: TaskGroup): void {
+    const { meter, node } = this.#options;
+    const stop = () => {
+      ticker.cancel();
+      this.#report = undefined;
+    };
+    const ticker = tasks.every(METER_TICK_MS, () => {
       meter.tick();
-      if (node.isStopped) this.stop();
+      if (node.isStopped) stop();
       else if (meter.msSinceSample > CHECK_INTERVAL_MS - METER_TICK_MS / 2) this.#check();
     });
-  }
-
-  stop(): void {
-    this.#ticker?.cancel();
-    this.#report = undefined;
+    tasks.signal.addEventListener('abort', stop);
   }
 
   report(): SpeedReport | undefined {

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { type Store, StoreError } from '@metad/kv-store';
 import type { Logger } from 'pino';
-import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 
 /** The tools of release 0.7.0 and older recognize a repair by these words. */
@@ -10,7 +10,6 @@ const DELETED = 'was deleted or replaced while the node ran';
 const INTERVAL_MS = 1000;
 
 export interface DeletedFilesOptions {
-  readonly runtime: Runtime;
   readonly store: Pick<Store, 'log' | 'state' | 'damage' | 'rescueState'>;
   readonly node: Pick<Node, 'replaceState' | 'halt' | 'isStopped'>;
   readonly spareBytes: () => number;
@@ -26,22 +25,14 @@ export interface DeletedFilesOptions {
  */
 export class DeletedFiles {
   readonly #options: DeletedFilesOptions;
-  #ticker: Timer | null = null;
   #lastLogged: string | null = null;
 
   constructor(options: DeletedFilesOptions) {
     this.#options = options;
   }
 
-  start(): void {
-    const { runtime, node } = this.#options;
-    this.#ticker = runtime.every(INTERVAL_MS, () =>
-      this.#check().catch((error: unknown) => node.halt(error)),
-    );
-  }
-
-  stop(): void {
-    this.#ticker?.cancel();
+  start(tasks: TaskGroup): void {
+    tasks.every(INTERVAL_MS, () => this.#check().catch((error: unknown) => this.#options.node.halt(error)));
   }
 
   /**

@@ -2,6 +2,8 @@ import { nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ClockCheck } from '../../../../src/server/node/checks/clock-check.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
+import { TaskGroup } from '../../../../src/server/process/task-group.ts';
 
 const BEGIN = 1_700_000_000_000;
 const HOUR_MS = 3_600_000;
@@ -10,6 +12,7 @@ let lines: string[];
 let skewSeconds: number;
 let lastStamp: number;
 let check: ClockCheck;
+let tasks: TaskGroup;
 /** Errors of the clocks of nodes 2 and 3. This is node 1. */
 let errors: Map<number, number>;
 
@@ -32,11 +35,12 @@ beforeEach(() => {
     },
     logger: pino({}, stream),
   });
-  check.start();
+  tasks = new TaskGroup(SYSTEM_RUNTIME);
+  check.start(tasks);
 });
 
 afterEach(() => {
-  check.stop();
+  tasks.stop();
   expect(vi.getTimerCount()).toBe(0);
   vi.useRealTimers();
 });

@@ -2,6 +2,8 @@ import type { PeerDisks } from '@metad/kv-store';
 import { logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, expect, test, vi } from 'vitest';
 import { RememberedDisks } from '../../../../src/server/node/checks/remembered-disks.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
+import { TaskGroup } from '../../../../src/server/process/task-group.ts';
 
 const TWO = { node: nodeId(2), instance: 'two' };
 const THREE = { node: nodeId(3), instance: 'three' };
@@ -39,7 +41,7 @@ test('a peer receives the highest mark that it has reported, also after a restar
   disks.receiveDigests([{ index: logIndex(6), digest: 'd' }], TWO);
   const expected = { instance: 'two', mark: { term: 3, matched: 7, committed: 6 } };
   expect(disks.of(TWO.node)).toEqual(expected);
-  disks.stop();
+  disks.save();
   expect(log.savePeerDisks).toHaveBeenCalledExactlyOnceWith(new Map([[2, expected]]));
   const again = remembering({ saved: log.savePeerDisks.mock.calls[0]?.[0] ?? new Map() });
   expect(again.disks.of(TWO.node)).toEqual(expected);
@@ -55,7 +57,8 @@ test('another data directory with the same node id starts without a mark', () =>
 test('only changes are saved, and only for members; a disk error is reported', () => {
   vi.useFakeTimers();
   const { disks, log, onFault } = remembering();
-  disks.start();
+  const tasks = new TaskGroup(SYSTEM_RUNTIME);
+  disks.start(tasks);
   disks.receive([acknowledged(3, 7)], THREE);
   disks.receive([acknowledged(9, 7)], { node: nodeId(9), instance: 'removed' });
   vi.advanceTimersByTime(1000);
@@ -70,8 +73,7 @@ test('only changes are saved, and only for members; a disk error is reported', (
   disks.receive([acknowledged(3, 8)], THREE);
   vi.advanceTimersByTime(100);
   expect(onFault).toHaveBeenCalledExactlyOnceWith(broken);
-  log.savePeerDisks.mockReset();
-  disks.stop();
+  tasks.stop();
 });
 
 test('a node finds that its own disk was set back from what a peer remembers', () => {

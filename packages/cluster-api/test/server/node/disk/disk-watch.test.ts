@@ -8,6 +8,7 @@ import {
 } from '../../../../src/server/node/disk/disk-reserve.ts';
 import { DiskWatch, MemberDisks } from '../../../../src/server/node/disk/disk-watch.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
+import { TaskGroup } from '../../../../src/server/process/task-group.ts';
 
 const MIB = 1024 ** 2;
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
@@ -19,6 +20,7 @@ let successors: number[];
 let needsSnapshot: number | null;
 let lines: string[];
 let watch: DiskWatch;
+let tasks: TaskGroup;
 
 /** A disk with `mebibytes` MiB free and a reserve of 64 MiB. */
 function free(mebibytes: number, more: Partial<Record<'log' | 'state', Partial<MeasuredSpace['log']>>> = {}) {
@@ -43,7 +45,6 @@ beforeEach(() => {
     isLinked: () => true,
   });
   watch = new DiskWatch({
-    runtime: SYSTEM_RUNTIME,
     self: one,
     reserve: {
       get space() {
@@ -63,11 +64,12 @@ beforeEach(() => {
     },
     logger: pino({}, { write: (line) => lines.push(JSON.parse(line).msg) }),
   });
-  watch.start();
+  tasks = new TaskGroup(SYSTEM_RUNTIME);
+  watch.start(tasks);
 });
 
 afterEach(() => {
-  watch.stop();
+  tasks.stop();
   vi.useRealTimers();
 });
 

@@ -2,6 +2,7 @@ import { nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Renewal, type RenewalOptions } from '../../../../src/server/node/integrity/renewal.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
+import { TaskGroup } from '../../../../src/server/process/task-group.ts';
 
 const [VOTER, INVITED] = [nodeId(2), nodeId(3)];
 const MINUTE = 60_000;
@@ -23,8 +24,9 @@ function nodeAt(featureLevel: number, { leader = 1, store = { owesRenewal: false
   const transport = { sendComparison: vi.fn(), linkedPeer: () => ({}) };
   const setOwesRenewal = (owesRenewal: boolean) => Object.assign(store, { owesRenewal });
   Object.assign(store, { state: { featureLevel }, setOwesRenewal });
-  const options = { runtime: SYSTEM_RUNTIME, node, store, transport };
-  return { renewal: new Renewal(options as unknown as RenewalOptions), propose, store, transport };
+  const tasks = new TaskGroup(SYSTEM_RUNTIME);
+  const options = { tasks, node, store, transport };
+  return { renewal: new Renewal(options as unknown as RenewalOptions), tasks, propose, store, transport };
 }
 
 test('claims of invited learners are put off, but not lost, and delay no voter', async () => {
@@ -45,10 +47,10 @@ test('below level 7 nothing is proposed', () => {
 });
 
 test('a postponed renewal survives a restart, and happens once', async () => {
-  const { renewal, store } = nodeAt(7);
+  const { renewal, tasks, store } = nodeAt(7);
   for (const _ of ['renewed', 'postponed']) renewal.noteDamaged(INVITED);
   await vi.advanceTimersByTimeAsync(MINUTE);
-  renewal.stop();
+  tasks.stop();
   for (const renewals of [1, 0]) {
     const restarted = nodeAt(7, { store });
     restarted.renewal.resume();
@@ -66,4 +68,12 @@ test('a follower tells the leader only of a renewal that the leader may not know
   expect(store.owesRenewal).toBe(true);
   await vi.advanceTimersByTimeAsync(MINUTE);
   expect(transport.sendComparison.mock.calls).toEqual([[4, { type: 'renew' }]]);
+});
+
+test('a claim that arrives during the shutdown is saved, and leaves no timer behind', () => {
+  const { renewal, tasks, store } = nodeAt(7);
+  tasks.stop();
+  renewal.noteDamaged(INVITED);
+  expect(store.owesRenewal).toBe(true);
+  expect(vi.getTimerCount()).toBe(0);
 });

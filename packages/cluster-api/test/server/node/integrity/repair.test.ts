@@ -25,7 +25,7 @@ function outvote({
     },
   };
   new Repair({
-    runtime: { every: () => ({}) },
+    tasks: { every: () => ({}) },
     node: { onState: () => undefined, suspend: () => steps.push('suspend') },
     store,
     peers: { broadcast: () => steps.push('tell the peers') },
@@ -80,7 +80,7 @@ function startDamaged({ isAutomatic = true, needThisVoter = true }) {
   const onHopeless = vi.fn();
   const every = vi.fn<(ms: number, tick: () => void) => void>();
   new Repair({
-    runtime: { every },
+    tasks: { every },
     node: { onState: () => undefined, suspend: () => undefined, state: { damage: 'it differs', leader: 2 } },
     store: {
       damage: 'it differs',

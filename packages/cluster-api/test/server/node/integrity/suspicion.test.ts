@@ -3,6 +3,7 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Suspicion, type SuspicionOptions } from '../../../../src/server/node/integrity/suspicion.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
+import { TaskGroup } from '../../../../src/server/process/task-group.ts';
 
 const STATE = '/data/state.db';
 const ERROR = new SyntaxError('not JSON');
@@ -22,6 +23,7 @@ function suspect(verdict: string | null, { canRepair = true } = {}) {
   const halt = (error: unknown) => seen.faults.push(error);
   const suspicion = new Suspicion({
     runtime: SYSTEM_RUNTIME,
+    tasks: new TaskGroup(SYSTEM_RUNTIME),
     node: { id: 1, isStopped: false, state: { damage: null, quarantine: null }, halt },
     store,
     comparisons: { confirm },

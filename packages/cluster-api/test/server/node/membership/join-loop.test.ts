@@ -108,6 +108,7 @@ function headersOf({ headers }: IncomingMessage): [string, string][] {
 function join(address: string) {
   const lines: string[] = [];
   const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
+  const stopping = new AbortController();
   const loop = new JoinLoop({
     members: [address],
     node: nodeId(4),
@@ -115,10 +116,11 @@ function join(address: string) {
     token: new ClusterToken([TOKEN]),
     security: PLAIN_LINKS,
     isMember: () => false,
+    signal: stopping.signal,
     logger,
   });
-  loop.start();
-  onTestFinished(() => loop.stop());
+  void loop.run();
+  onTestFinished(() => stopping.abort());
   return lines;
 }
 

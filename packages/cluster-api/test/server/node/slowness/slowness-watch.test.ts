@@ -5,6 +5,7 @@ import { Solo } from '../../../../../raft-core/test/support/solo.ts';
 import { DelayMeter } from '../../../../src/server/node/slowness/delay-meter.ts';
 import { SlownessWatch } from '../../../../src/server/node/slowness/slowness-watch.ts';
 import { SYSTEM_RUNTIME as runtime } from '../../../../src/server/process/runtime.ts';
+import { TaskGroup } from '../../../../src/server/process/task-group.ts';
 import { policyOf } from '../../../support/transfer-policy.ts';
 
 /** Node 1 leads, node 2 reports that it is slow, and node 3 is healthy. */
@@ -29,7 +30,8 @@ function setUp(avoidsSlowLeader: boolean) {
     metrics: { slow: metric, delaySeconds: metric, slowLeaderTransfers: metric } as never,
     logger: pino({ enabled: false }),
   });
-  watch.start();
+  const tasks = new TaskGroup(runtime);
+  watch.start(tasks);
   const run = (checks: number, roundTripMs: number, hasBacklog: boolean) => {
     for (let check = 0; check < checks; check += 1) {
       if (hasBacklog) watch.backlog();
@@ -46,7 +48,7 @@ function setUp(avoidsSlowLeader: boolean) {
       vi.advanceTimersByTime(500);
     }
   };
-  return { watch, run, slowNodes, transferLeadership };
+  return { watch, tasks, run, slowNodes, transferLeadership };
 }
 
 test('the delay of a backlog causes no transfer, not even after a spike, but a delayed link does', () => {
@@ -65,4 +67,13 @@ test('without avoid_slow_leader, a slow leader stays, but would not choose a slo
   expect(watch.slowness).toEqual({ cause: 'network', delayMs: 800, fastestMs: 1 });
   expect(transferLeadership).not.toHaveBeenCalled();
   expect(slowNodes).toHaveBeenLastCalledWith(new Set([2]));
+});
+
+test('a node that shuts down no longer reports its speed', () => {
+  const { watch, tasks, run } = setUp(true);
+  run(2, 1, false);
+  expect(watch.report()).toMatchObject({ canLead: true });
+  tasks.stop();
+  run(2, 1, false);
+  expect(watch.report()).toBeUndefined();
 });
