@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '@metad/cluster-api';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { withHyphens } from '../../packages/cluster-api/src/tools/metadctl/framework/option-spelling.ts';
 import { buildProgram } from '../../packages/cluster-api/src/tools/metadctl/program.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { readExports } from './exports.ts';
@@ -39,13 +40,13 @@ function flat(groups: Readonly<Record<string, string>>): string[] {
   ]);
 }
 
-/** Includes hidden commands and flags. */
+/** Includes hidden commands and flags. A recording has the spelling of its release's help, so both spellings are listed. */
 function commandsOf(command: ReturnType<typeof buildProgram>, path: string): string[] {
   const options = [...command.options, ...command.createHelp().visibleOptions(command)];
   return [
     path,
     ...options
-      .flatMap(({ short, long, envVar }) => [short, long, envVar])
+      .flatMap(({ short, long, envVar }) => [short, long, long && withHyphens(long), envVar])
       .flatMap((name) => (name ? `${path} ${name}` : [])),
     ...command.commands.flatMap((one) =>
       [one.name(), ...one.aliases()].flatMap((name) => commandsOf(one, `${path} ${name}`)),

@@ -21,7 +21,7 @@ import { type FileSystem, PowerLoss, whyNoPowerLoss } from './causes/power-loss.
 const WAL = 'log.db-wal';
 const FRAME_BYTES = 24 + 4096;
 const WRITES = 50;
-const REFUSAL = /log\.db-wal is damaged: \d+ frames were synced.*--from_data_dir/;
+const REFUSAL = /log\.db-wal is damaged: \d+ frames were synced.*--from-data-dir/;
 
 /** The files that a power cut has left, which each experiment starts from. */
 class Outage {
@@ -250,7 +250,7 @@ describe('a damaged log after a power cut', { ...skipFor(whyNoPowerLoss()), time
     expect((await outage.startInWorstOrder()).lost).toHaveLength(20);
     const intact = cluster.launch(1);
     await waitUntil(
-      () => /contradicts committed entry.*--from_data_dir/.test(intact.log),
+      () => /contradicts committed entry.*--from-data-dir/.test(intact.log),
       'a quarantine of node 1',
     );
     const early = ['backup', join(cluster.scratch('backup'), 'early'), '--from_data_dir', outage.path(1)];

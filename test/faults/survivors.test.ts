@@ -335,7 +335,7 @@ test('real nodes: the writes of a leader that was cut off do not displace acknow
     writeFileSync(wal, readFileSync(wal).fill(0xff, 100, 101));
     const node = cluster.launch(id);
     await waitUntil(() => node.exit, 'a refusal');
-    expect(node.log).toMatch(/--from_data_dir .* metadctl backup NEW_FILE --from_survivors FILE/);
+    expect(node.log).toMatch(/--from-data-dir .* metadctl backup NEW_FILE --from-survivors FILE/);
   }
   const [save = '', select = ''] = commandsIn(
     'docs/operations/incidents.md',

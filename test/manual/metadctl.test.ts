@@ -16,7 +16,7 @@ const EXIT_MEANINGS: Record<keyof typeof EXIT, string> = {
   notFound: 'The requested item was not found.',
   conflict: 'The command conflicts with the current state.',
   unavailable: 'The cluster or another required service is unavailable.',
-  differs: '`apply --dry_run --exit_code` found changes, or a backup does not match `--checksum`.',
+  differs: '`apply --dry-run --exit-code` found changes, or a backup does not match `--checksum`.',
 };
 
 const INTRODUCTION = `# metadctl

@@ -31,7 +31,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
       commandsIn(PAGE, heading)
         .join('')
         .replace('guests:\n', 'voters: {minMachines: 1}\n$&')
-        .replace('--remove_after 15m', '--remove_after 20s')
+        .replace('--remove-after 15m', '--remove-after 20s')
         .replace('https://s3.example.com', `${RELAY_URL} --from-literal HTTP_PROXY=http://${GATEWAY}:8888`)
         .replace('s3://backups/', 's3://bucket/')
         .replace('--timeout 2m', '--timeout 5s')

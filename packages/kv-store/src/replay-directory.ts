@@ -163,7 +163,7 @@ function openStateCopy(
     log === null
       ? 'its log is unreadable too'
       : `keep this directory, because its log ends at entry ${log.lastLog.index} of term ${log.lastLog.term}. ` +
-        `Pass the directory to metadctl backup --from_survivors together with a copy that has reached entry ${log.compacted.index}`;
+        `Pass the directory to metadctl backup --from-survivors together with a copy that has reached entry ${log.compacted.index}`;
   const cause = reasonOf(errors[0], named).replaceAll(copy, named);
   throw new StoreError('damaged', `${cause}; ${advice}`, { cause: errors[0] });
 }

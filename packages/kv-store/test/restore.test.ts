@@ -97,7 +97,7 @@ test('a file that cannot be read is not called damaged', () => {
 test('a state file and a backup of a newer release are refused', async () => {
   const store = filledStore();
   const file = await backupOf(store);
-  expect(() => verifyBackup(store.stateFile)).toThrow(/db has no manifest.* metadctl backup --from_state/);
+  expect(() => verifyBackup(store.stateFile)).toThrow(/db has no manifest.* metadctl backup --from-state/);
   store.close();
   const db = new Database(file);
   db.exec(`UPDATE manifest SET feature_level = ${MAX_FEATURE_LEVEL + 1}`);

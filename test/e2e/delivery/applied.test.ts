@@ -111,7 +111,7 @@ test('a host whose agent never started passes, unless --min-applied demands it',
     outcome: 'timed out',
   });
   expect((await run(`rollout ${nobody} --min-applied 1`)).output).toContain(
-    'affects fewer hosts than --min_applied requires',
+    'affects fewer hosts than --min-applied requires',
   );
   for (const minimum of ['0', '0%', '101%', '1.5', '1000001', '%'])
     expect((await run(`rollout ${version} --min-applied ${minimum}`)).code).toBe(2);
@@ -162,7 +162,7 @@ test('a host that was failing before a version gets no advice to undo it, and ca
   expect(await run(`rollout ${version} --ignore-failing --min-applied 3`)).toMatchObject({
     code: 1,
     output: expect.stringContaining(
-      'Too few hosts remain for --min_applied after ignoring those that were already failing.',
+      'Too few hosts remain for --min-applied after ignoring those that were already failing.',
     ),
   });
 });

@@ -92,7 +92,7 @@ test('a write without a quorum, a dead node and https:// on a plain port each ge
 
 test('the advice for a lost majority recovers the data of the surviving node', async () => {
   const { output } = await run('check', 'health');
-  expect(output).toContain('save the newest data with metadctl backup FILE --from_survivors URL...');
+  expect(output).toContain('save the newest data with metadctl backup FILE --from-survivors URL...');
   expect(output).not.toMatch(/(member|cluster) replace/);
   const folder = cluster.scratch('backups');
   const file = `${folder}/survivor.backup`;

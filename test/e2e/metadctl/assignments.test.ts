@@ -98,7 +98,7 @@ test('a new hypervisor gets the networks of another, and holds up a handover unt
   );
   expect((await ctl('gateway assign hv1 --network blue=br1:20 --force')).code).toBe(0);
   expect(await ctl(`gateway add hv2 --network lan --out ${files}/next`)).toEqual(
-    ended(0, /previous key has --managed_bridges/),
+    ended(0, /previous key has --managed-bridges/),
   );
 });
 

@@ -178,7 +178,7 @@ export function walCopyError(wal: string, fault: keyof typeof WAL_FAULTS): Store
     'damaged',
     `${wal} ${WAL_FAULTS[fault]}; stop the original node, and copy its whole directory again. ` +
       'If the original is gone and the other voters have a quorum, replace this node. ' +
-      'Otherwise, save the remaining data with metadctl backup FILE --from_data_dir DIR',
+      'Otherwise, save the remaining data with metadctl backup FILE --from-data-dir DIR',
   );
 }
 

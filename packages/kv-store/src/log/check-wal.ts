@@ -37,8 +37,8 @@ export function checkWal(logFile: string, committedAtStop = 0): boolean {
     wal,
     `${synced} frames were synced to this SQLite write-ahead log, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
     'do not delete the file. If the other voters have a quorum, replace this node. Otherwise, or on a single node, ' +
-      `save the remaining data with metadctl backup FILE --from_data_dir ${dirname(logFile)}. ` +
-      'Do that on every node, choose among those files with metadctl backup NEW_FILE --from_survivors FILE..., and restore the result. See "A damaged log" in docs/operations/incidents.md',
+      `save the remaining data with metadctl backup FILE --from-data-dir ${dirname(logFile)}. ` +
+      'Do that on every node, choose among those files with metadctl backup NEW_FILE --from-survivors FILE..., and restore the result. See "A damaged log" in docs/operations/incidents.md',
   );
 }
 

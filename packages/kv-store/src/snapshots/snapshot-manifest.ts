@@ -186,7 +186,7 @@ function readManifest(
   if (table.get(MANIFEST_TABLE) === undefined)
     throw new StoreError(
       'damaged',
-      `${file} has no manifest, so it is not a valid snapshot or backup. If it is a node's state file, convert it with metadctl backup --from_state; otherwise, ${SNAPSHOT_FILE.advice}`,
+      `${file} has no manifest, so it is not a valid snapshot or backup. If it is a node's state file, convert it with metadctl backup --from-state; otherwise, ${SNAPSHOT_FILE.advice}`,
     );
   const row = db.prepare<[], ManifestRow>(`SELECT * FROM ${MANIFEST_TABLE}`).get();
   const position = db.prepare<[], PositionRow>(READ_ANY_POSITION).raw().get();

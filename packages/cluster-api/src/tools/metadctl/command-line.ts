@@ -5,8 +5,9 @@ import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { CommandError, EXIT } from './framework/command-error.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
+import { asDeclared } from './framework/option-spelling.ts';
 import { withoutControls } from './framework/output.ts';
-import { splitLeadingOptions, withOptions, withOwnNames, withOwnVerb } from './habits.ts';
+import { findCommand, splitLeadingOptions, withOptions, withOwnNames, withOwnVerb } from './habits.ts';
 import { buildProgram } from './program.ts';
 
 /** Runs one `metadctl` command, and returns its exit code: see {@link EXIT}. Prints expected errors, and throws others. */
@@ -23,8 +24,9 @@ export async function runCommandLine(typed: readonly string[], options: ProgramO
     const end = args.indexOf('--');
     const beforeSeparator = end === -1 ? args : args.slice(0, end);
     const understood = withOptions(program, withOwnVerb(program, beforeSeparator), leading);
-    const words = [...understood.map(withUnderscores), ...args.slice(beforeSeparator.length)];
-    await program.parseAsync(words, { from: 'user' });
+    const { command } = findCommand(program, understood);
+    const words = understood.map((word) => asDeclared(command, word));
+    await program.parseAsync([...words, ...args.slice(beforeSeparator.length)], { from: 'user' });
     return EXIT.done;
   } catch (error) {
     return report(error, signal?.aborted === true);
@@ -40,11 +42,4 @@ function report(error: unknown, isInterrupted: boolean): number {
     process.stderr.write(`metadctl: ${withoutControls(withoutSecrets(reasonOf(error)))}\n`);
   } else throw error;
   return error instanceof CommandError ? error.exitCode : EXIT.failed;
-}
-
-/** Replaces hyphens in flags, since they mean the same as underscores. */
-function withUnderscores(word: string): string {
-  const [, name, rest] = /^(--[a-z_-]+)(=.*)?$/s.exec(word) ?? [];
-  if (name === undefined) return word;
-  return `--${name.slice(2).replaceAll('-', '_')}${rest ?? ''}`;
 }

@@ -1,5 +1,6 @@
 // The commands of metadctl 0.1.0, which use the cluster port. They are hidden from the help, and stay for existing scripts.
 
+import { withHyphens } from './framework/option-spelling.ts';
 import type { IncomingMessage } from 'node:http';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
@@ -43,7 +44,7 @@ interface Endpoint {
 
 /** A port of a node, with the credentials to use there. */
 interface Port extends Endpoint {
-  /** The cluster token, if `--token_file` is given. */
+  /** The cluster token, if `--token-file` is given. */
   readonly token: string | null;
   readonly insecure: boolean;
   readonly signal: AbortSignal;
@@ -93,7 +94,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   if (from('cli').includes('endpoint')) {
     if (newerFlag === undefined) return true;
     throw new CommandError(
-      `--${newerFlag} does not work with --endpoint, the older flag for the cluster port; specify the manage port with --endpoints`,
+      `${withHyphens(`--${newerFlag}`)} does not work with --endpoint, the older flag for the cluster port; specify the manage port with --endpoints`,
       EXIT.usage,
     );
   }
@@ -120,7 +121,7 @@ function portOf(command: Command, signal: AbortSignal): Port {
   const isGiven = (name: string) => command.getOptionValueSource(name) === 'cli';
   const { endpoint, token_file } = command.opts<{ endpoint: Endpoint; token_file: string }>();
   const tokens = isGiven('token_file') ? readTokenFile(token_file) : [];
-  if (typeof tokens === 'string') throw new CommandError(`--token_file: ${tokens}`);
+  if (typeof tokens === 'string') throw new CommandError(`--token-file: ${tokens}`);
   return { ...endpoint, token: tokens[0] ?? null, insecure: isGiven('insecure'), signal };
 }
 
@@ -176,7 +177,7 @@ async function ask(port: Port, request: PortRequest): Promise<IncomingMessage> {
   const reason = String(answer.headers['x-metad-error'] ?? text)
     .replace(/\p{Cc}+/gu, ' ')
     .trim();
-  const advice = answer.statusCode === 401 ? ' (--token_file)' : '';
+  const advice = answer.statusCode === 401 ? ' (--token-file)' : '';
   throw new CommandError(`${originOf(port)} answers ${answer.statusCode}: ${reason}${advice}`);
 }
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { CommandError, EXIT } from './framework/command-error.ts';
+import { withHyphens } from './framework/option-spelling.ts';
 
 // What users of etcdctl, kubectl, consul and git type from habit. A command that means the same here is an alias. One that
 // differs, in its arguments or in what it destroys, gets a hint instead. The help shows neither, so each thing has one name.
@@ -108,14 +109,13 @@ const HINTS: Readonly<Record<string, string>> = {
 const WHOLE_BRANCH = 'in get, delete and watch, a path always includes all that is below it';
 const OUTPUT = 'to choose the form of the output, pass -o json, yaml or value';
 
-/** By the option, with underscores. */
 const OPTION_HINTS: ReadonlyMap<string, string> = new Map([
   ['--prefix', WHOLE_BRANCH],
   ['--recursive', WHOLE_BRANCH],
-  ['--keys_only', 'to see only the names, run metadctl list PATH'],
+  ['--keys-only', 'to see only the names, run metadctl list PATH'],
   ['--rev', 'to see earlier values, run metadctl history PATH'],
-  ['--print_value_only', OUTPUT],
-  ['--write_out', OUTPUT],
+  ['--print-value-only', OUTPUT],
+  ['--write-out', OUTPUT],
   ['-w', OUTPUT],
   ['--cacert', 'to specify the CA certificate, pass --ca FILE'],
   ['-f', 'pass the file as an argument, as in metadctl apply FILE'],
@@ -149,27 +149,29 @@ export function splitLeadingOptions(args: readonly string[]): [readonly string[]
   }
 }
 
+/** Returns the command that the first words select, and the number of those words. */
+export function findCommand(parent: Command, args: readonly string[], depth = 0): { command: Command; depth: number } {
+  const word = args[depth] ?? '';
+  const child = parent.commands.find((one) => one.name() === word || one.aliases().includes(word));
+  return child === undefined ? { command: parent, depth } : findCommand(child, args, depth + 1);
+}
+
 /** Puts options directly behind the command. At the end of the line, they could become the value of another option. */
 export function withOptions(
   program: Command,
   args: readonly string[],
   options: readonly string[],
 ): readonly string[] {
-  let depth = 0;
-  for (let command: Command | undefined = program; ; depth++) {
-    const word = args[depth] ?? '';
-    command = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
-    if (command === undefined) break;
-  }
+  const { depth } = findCommand(program, args);
   // Without a command nothing runs, and the error should be about that.
   return depth === 0 ? args : args.toSpliced(depth, 0, ...options);
 }
 
-/** Replaces commander's guess for an unknown option with the hint, if there is one. */
+/** Replaces commander's guess for an unknown option with the hint, if there is one, or spells the guess with hyphens. */
 export function withOptionHint(error: string): string {
   const [start, name = ''] = /^error: unknown option '([^'=]+)[^']*'/.exec(error) ?? [];
-  const hint = OPTION_HINTS.get(name);
-  return hint === undefined ? error : `${start}; ${hint}\n`;
+  const hint = OPTION_HINTS.get(withHyphens(name));
+  return hint === undefined ? error.replace(/\(Did you mean .*/, withHyphens) : `${start}; ${hint}\n`;
 }
 
 /** Replaces an alias at the start of a command line. Throws a CommandError with the hint for a command that has one. */

@@ -23,6 +23,7 @@ import { requestsCommand } from './delivery/requests.ts';
 import { rolloutCommand } from './delivery/rollout.ts';
 import { addDeprecatedCommands } from './deprecated-commands.ts';
 import { COMMON_OPTIONS, type ProgramOptions } from './framework/manage-command.ts';
+import { withHyphens } from './framework/option-spelling.ts';
 import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
 import { warnOfBackupVerbs, withOptionHint } from './habits.ts';
@@ -102,10 +103,12 @@ const groupItems: Help['groupItems'] = (all, visible, headingOf) => {
 
 /**
  * Gives all subcommands the program's exit handling and error format. Commander's `addCommand` does not pass them on.
+ * Also spells their options with hyphens. Commander uses `flags` only for the help and for errors.
  */
 function inheritSettings(parent: Command): void {
   for (const command of parent.commands) {
     command.copyInheritedSettings(parent).helpCommand(false);
+    for (const option of command.options) option.flags = withHyphens(option.flags);
     inheritSettings(command);
   }
 }

@@ -27,7 +27,7 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
     if (gateway !== undefined)
       return {
         fault: `the key of the gateway ${gateway} ${when}; after that its VMs get no metadata`,
-        remedy: `install a new configuration file from metadctl gateway add ${gateway}, with the same --network and --managed_bridges as before. If the gateway is no longer needed, run metadctl gateway remove ${gateway}`,
+        remedy: `install a new configuration file from metadctl gateway add ${gateway}, with the same --network and --managed-bridges as before. If the gateway is no longer needed, run metadctl gateway remove ${gateway}`,
       };
     return {
       fault: `the credential ${name} ${when}`,

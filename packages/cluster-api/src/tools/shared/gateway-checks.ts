@@ -39,7 +39,7 @@ const PROBLEMS: Readonly<
   key: {
     label: 'invalid key',
     remedy: (name) =>
-      `create a new configuration file with metadctl gateway add ${name}, using the same --network and --managed_bridges as before, and install the file on the gateway's hypervisor. If the hypervisor is no longer used, stop metad-gateway there`,
+      `create a new configuration file with metadctl gateway add ${name}, using the same --network and --managed-bridges as before, and install the file on the gateway's hypervisor. If the hypervisor is no longer used, stop metad-gateway there`,
   },
   connection: {
     label: 'no new connection',

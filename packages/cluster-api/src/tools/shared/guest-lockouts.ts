@@ -33,7 +33,7 @@ const CAUSES: Readonly<
   proxy: {
     reason: 'their proxy is no longer among the trusted proxies of the network',
     remedy: (network) =>
-      `add the proxy again with metadctl network set ${network} --add_proxies ADDRESS. metadctl requests --unknown shows the proxy's address`,
+      `add the proxy again with metadctl network set ${network} --add-proxies ADDRESS. metadctl requests --unknown shows the proxy's address`,
   },
   neutron: {
     reason: "the requests of Neutron's proxy are no longer accepted",

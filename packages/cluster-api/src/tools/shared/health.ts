@@ -225,7 +225,7 @@ function quorumRemedy({ asked, members }: ClusterView): string {
     return `${bringBackRemedy(missing)}. However, ${listNodes(current)} reached a quorum within the last seconds, so first check again, and check the network of node ${asked.id}`;
   return (
     `${bringBackRemedy(missing)}. If those nodes are running, node ${asked.id} is cut off: repair its network. If their addresses have ` +
-    'changed, run metadctl member move. If a majority is lost for good, save the newest data with metadctl backup FILE --from_survivors URL..., ' +
+    'changed, run metadctl member move. If a majority is lost for good, save the newest data with metadctl backup FILE --from-survivors URL..., ' +
     'and then restore that backup: see "A lost majority" in docs/operations/incidents.md'
   );
 }

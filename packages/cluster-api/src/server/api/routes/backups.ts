@@ -116,7 +116,7 @@ export class Backups {
     if (spare >= bytes) return null;
     return (
       `a backup needs ${bytes} bytes, but the disk of this node has only ${spare} bytes free beyond the space that the node keeps in reserve: ` +
-      'free some space, or take the backup from another node. If there is none, stop this node and use --from_data_dir'
+      'free some space, or take the backup from another node. If there is none, stop this node and use --from-data-dir'
     );
   }
 }

@@ -47,8 +47,8 @@ export function diskRollbackMessage(node: NodeId, loss: string): string {
 export function lostCommitMessage(node: NodeId, reason: string): string {
   return (
     `quarantined, because ${reason}. ${LOST_WRITES} that they had acknowledged, but this node still has them. ` +
-    'Stop the node, and save those writes with metadctl backup FILE --from_data_dir DIR. ' +
-    'To list them, run metadctl backup NEW_FILE --from_survivors FILE URL, with the URL of the manage port of another voter. ' +
+    'Stop the node, and save those writes with metadctl backup FILE --from-data-dir DIR. ' +
+    'To list them, run metadctl backup NEW_FILE --from-survivors FILE URL, with the URL of the manage port of another voter. ' +
     `Then restore one of the backups, or repeat the writes and rebuild the node: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
   );
 }
@@ -98,7 +98,7 @@ const GATEWAYS_KEPT =
 
 const SESSIONS_DROPPED =
   `session tokens are no longer required from guests, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
-  'to keep requiring them, restore the backup with metadctl restore --keep_sessions';
+  'to keep requiring them, restore the backup with metadctl restore --keep-sessions';
 
 export const ONE_RESTORE_ADVICE = [
   'Restore on this node only: each restore makes a separate cluster.',

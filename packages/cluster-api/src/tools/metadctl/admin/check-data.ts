@@ -49,7 +49,7 @@ export function checkDataCommand(options: ProgramOptions): Command {
     .option('--dry_run', 'With --trust: only show which nodes would have their data replaced')
     .action((flags: CheckFlags, command: Command) => {
       if (flags.trust === undefined && (flags.yes || flags.dry_run))
-        throw new CommandError('--yes and --dry_run need --trust', EXIT.usage);
+        throw new CommandError('--yes and --dry-run need --trust', EXIT.usage);
       return withClient(command, options, (session) => checkData(flags, session));
     });
 }

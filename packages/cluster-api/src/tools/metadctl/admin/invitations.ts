@@ -104,7 +104,7 @@ export function invitationCommands(options: ProgramOptions): Command[] {
 const INVITE_EXAMPLE = `
 For example, for a group of machines that come and go:
 
-  (umask 077 && metadctl member invite --uses unlimited --expires 90d --remove_after 10m -o value > invitation)
+  (umask 077 && metadctl member invite --uses unlimited --expires 90d --remove-after 10m -o value > invitation)
   metad --invitation_file invitation
 
 To set up a learner's machine over SSH too, use metadctl cluster add-learner. An

@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -92,7 +93,7 @@ function backupCommand(options: ProgramOptions): Command {
     .addOption(identityOption())
     .option(
       '--salvage',
-      'With --from_state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up',
+      'With --from-state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up',
     )
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(command, options, (session) =>
@@ -137,13 +138,13 @@ async function backUpTo(
     show,
   } = session;
   if (flags.salvage && flags.from_state === undefined)
-    throw new CommandError('--salvage needs --from_state', EXIT.usage);
+    throw new CommandError('--salvage needs --from-state', EXIT.usage);
   if (flags.identity !== undefined && flags.from_survivors === undefined)
-    throw new CommandError('--identity needs --from_survivors', EXIT.usage);
+    throw new CommandError('--identity needs --from-survivors', EXIT.usage);
   const sourceFlags = ['from_state', 'from_data_dir', 'from_survivors'] as const;
   const [offlineFlag, otherFlag] = sourceFlags.filter((name) => flags[name] !== undefined);
   if (otherFlag !== undefined)
-    throw new CommandError(`pass either --${offlineFlag} or --${otherFlag}, not both`, EXIT.usage);
+    throw new CommandError(withHyphens(`pass either --${offlineFlag} or --${otherFlag}, not both`), EXIT.usage);
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
@@ -169,7 +170,7 @@ async function backUpTo(
   }
   if (offlineFlag !== undefined)
     throw new CommandError(
-      `--${offlineFlag} needs a file or a pipe as the target, not a folder or a bucket`,
+      withHyphens(`--${offlineFlag} needs a file or a pipe as the target, not a folder or a bucket`),
       EXIT.usage,
     );
   if (isUrl(destination) && OBJECT_URL.test(destination))
@@ -305,7 +306,7 @@ Without a quorum, the command prints a warning and backs up the local state of o
 A local backup is not recorded, and no older backups are removed after it. The same applies to an
 unconfirmed backup, whose data no quorum has confirmed in a consistency check.
 
---from_survivors chooses by the term and the index of each copy's last log entry. If the copies have
+--from-survivors chooses by the term and the index of each copy's last log entry. If the copies have
 different committed writes, it saves each as TARGET.N, lists their differences, and exits with code 6.
 
 This command takes one backup. To take backups on a schedule, use

@@ -15,7 +15,7 @@ import type { BackupSource } from './take-backup.ts';
  */
 export function stateFileSource(stateFile: string, salvages = false): BackupSource {
   if (!statSync(stateFile, { throwIfNoEntry: false })?.isFile())
-    throw new CommandError(`--from_state: ${stateFile} is not a file`, EXIT.usage);
+    throw new CommandError(`--from-state: ${stateFile} is not a file`, EXIT.usage);
   return {
     withBackup: (read) =>
       withTemporaryCopy({ name: stateFile }, (to) => {
@@ -28,7 +28,7 @@ export function stateFileSource(stateFile: string, salvages = false): BackupSour
 /** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */
 export function dataDirectorySource(dataDir: string, warn: (message: string) => void): BackupSource {
   if (!isDataDirectory(dataDir))
-    throw new CommandError(`--from_data_dir: ${dataDir} has no log.db that this user can access`, EXIT.usage);
+    throw new CommandError(`--from-data-dir: ${dataDir} has no log.db that this user can access`, EXIT.usage);
   return {
     withBackup: (read) =>
       withScratch(dataDir, (scratch) => {
@@ -36,7 +36,7 @@ export function dataDirectorySource(dataDir: string, warn: (message: string) => 
         if (backUpDirectory(dataDir, to).isLogDamaged)
           warn(
             `the log in ${dataDir} is damaged, so this backup may be missing acknowledged writes. ` +
-              'Back up the other nodes too, and choose among the files with metadctl backup NEW_FILE --from_survivors FILE...',
+              'Back up the other nodes too, and choose among the files with metadctl backup NEW_FILE --from-survivors FILE...',
           );
         return read(createReadStream(to));
       }),

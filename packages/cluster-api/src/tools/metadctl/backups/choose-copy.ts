@@ -49,7 +49,7 @@ export function chooseCopy(copies: readonly Copy[]): Choice {
   if (newest.doubt !== null)
     throw new CommandError(
       'every readable copy is damaged or comes from an invited learner, so none was chosen. ' +
-        'Add an earlier backup to the sources. To use such a copy deliberately, save it with --from_data_dir, and restore that file',
+        'Add an earlier backup to the sources. To use such a copy deliberately, save it with --from-data-dir, and restore that file',
     );
   const others = new Map<Copy, Relation>();
   for (const copy of rest) {

@@ -17,7 +17,7 @@ import { download } from './download.ts';
 import { backupFinder, isBackupFolder } from './find-backup.ts';
 import { takeBackup } from './take-backup.ts';
 
-// `backup --from_survivors`: reads the sources, saves the copy that choose-copy.ts has chosen, and explains the choice.
+// `backup --from-survivors`: reads the sources, saves the copy that choose-copy.ts has chosen, and explains the choice.
 
 const MAX_SOURCES = 32;
 
@@ -33,10 +33,10 @@ export async function backUpSurvivors(
   saving: BackUpOptions,
 ): Promise<void> {
   if (sources.length > MAX_SOURCES)
-    throw new CommandError(`--from_survivors takes at most ${MAX_SOURCES} sources`, EXIT.usage);
+    throw new CommandError(`--from-survivors takes at most ${MAX_SOURCES} sources`, EXIT.usage);
   if (isStream(saving.file))
     throw new CommandError(
-      '--from_survivors needs a file as the target, because it may save several copies',
+      '--from-survivors needs a file as the target, because it may save several copies',
       EXIT.usage,
     );
   // A script gets only the document of the backup on standard output.
@@ -108,7 +108,7 @@ function downloadFrom(
     const status = await (eachNode({ retries: false })[0]?.client ?? client).cluster.status({ signal });
     const refusal = (why: string) =>
       conflict(
-        `node ${status.id} at ${url} ${why}; stop that node, and pass its data directory instead, or a backup from --from_data_dir`,
+        `node ${status.id} at ${url} ${why}; stop that node, and pass its data directory instead, or a backup from --from-data-dir`,
       );
     const taking = { local: status.current_leader === null, signal, warn: () => undefined };
     const isIncomplete = await takeBackup(client.cluster, taking, async (body, isLocal) => {

@@ -60,7 +60,7 @@ export async function verify(
       // Success would pass it off as something that `restore` takes.
       if (isState && otherPaths.length === 0)
         throw new CommandError(
-          `${name} is a node's state file, not a backup; also specify a backup to compare it with, or convert it to a backup with metadctl backup --from_state`,
+          `${name} is a node's state file, not a backup; also specify a backup to compare it with, or convert it to a backup with metadctl backup --from-state`,
         );
       const fields = isState ? checkStateFile(file, name, print, failures) : verifyFile(file, input, print);
       items.push({ location: input.path, ...fields });

@@ -2,6 +2,7 @@ import type { Command, Option } from 'commander';
 import { printable } from '../../shared/text.ts';
 import { ContextFile } from '../framework/context-file.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
+import { asDeclared, withHyphens } from '../framework/option-spelling.ts';
 
 // Finds the candidates for tab completion. The shell scripts in completion.ts get them through the hidden command
 // `metadctl complete`. Commands and options come from the program, and paths, hosts, ranges and networks from the
@@ -29,7 +30,7 @@ export async function complete(program: Command, words: readonly string[]): Prom
       );
     }
     const help = command.createHelp();
-    if (current.startsWith('-')) return help.visibleOptions(command).flatMap(({ long }) => long ?? []);
+    if (current.startsWith('-')) return help.visibleOptions(command).flatMap(({ long }) => (long ? withHyphens(long) : []));
     if (command.commands.length > 0) return help.visibleCommands(command).map((one) => one.name());
     const { registeredArguments: expected } = command;
     const argument = expected[operands] ?? expected.findLast(({ variadic }) => variadic);
@@ -42,7 +43,9 @@ export async function complete(program: Command, words: readonly string[]): Prom
       : (clusterCandidates(kind, current, earlier) ?? localCandidates(kind));
   };
   const found = await candidates();
-  return found[0] === FILES ? found : found.filter((word) => word.startsWith(current));
+  // An option that was begun with underscores is completed too.
+  const start = pendingOption === null && current.startsWith('--') ? withHyphens(current) : current;
+  return found[0] === FILES ? found : found.filter((word) => word.startsWith(start));
 }
 
 /** Where the word to complete stands in the command line. */
@@ -63,8 +66,9 @@ function locate(program: Command, words: readonly string[]): Position {
       pendingOption = null;
     } else if (word.startsWith('-') && word !== '-') {
       // The common options may also come before the command.
-      const { options } = command === program ? manageCommand('any', '') : command;
-      const option = options.find(({ long, short }) => word === long || word === short);
+      const owner = command === program ? manageCommand('any', '') : command;
+      const declared = asDeclared(owner, word);
+      const option = owner.options.find(({ long, short }) => declared === long || declared === short);
       pendingOption = option?.required ? option : null;
     } else {
       const next = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
@@ -130,7 +134,8 @@ async function readFromCluster(
   let found: readonly string[] = [];
   const signal = AbortSignal.timeout(TIME_LIMIT_MS);
   // This command is never registered. It only parses the connection flags as a real command would, and ignores the rest.
-  await manageCommand('names', '')
+  const parser = manageCommand('names', '');
+  await parser
     .allowUnknownOption()
     .allowExcessArguments()
     .exitOverride()
@@ -138,6 +143,6 @@ async function readFromCluster(
     .action(async (_: unknown, command: Command) => {
       found = await withClient(command, { print: () => undefined, interruption: () => signal }, read);
     })
-    .parseAsync([...earlier], { from: 'user' });
+    .parseAsync(earlier.map((word) => asDeclared(parser, word)), { from: 'user' });
   return found;
 }

@@ -49,7 +49,7 @@ function adviceOnFailures(rollout: GateResult, flags: GateFlags): string[] {
     );
   if (failingBefore > 0 && !flags.ignore_failing)
     lines.push(
-      'A host that was failing before this version must be fixed separately: check its log. To ignore such hosts, add --ignore_failing.',
+      'A host that was failing before this version must be fixed separately: check its log. To ignore such hosts, add --ignore-failing.',
     );
   return lines;
 }
@@ -71,8 +71,8 @@ function adviceOnClaims(rollout: GateResult, flags: GateFlags): string[] {
   if (countHosts(rollout, flags) < minApplied)
     lines.push(
       counts.failed
-        ? 'Too few hosts remain for --min_applied after ignoring those that were already failing. The ignored hosts fail with this version too: see their logs.'
-        : 'The version affects fewer hosts than --min_applied requires. Check the path of the write: metadctl readers PATH lists who can see it.',
+        ? 'Too few hosts remain for --min-applied after ignoring those that were already failing. The ignored hosts fail with this version too: see their logs.'
+        : 'The version affects fewer hosts than --min-applied requires. Check the path of the write: metadctl readers PATH lists who can see it.',
     );
   return lines;
 }
@@ -84,7 +84,7 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
   const exitsWithZero = outcome === 'passed' || !(flags.wait || flags.min_applied);
   if (exitsWithZero && counts.applied === 0)
     warnings.push(
-      `no host has applied version ${version}; to make the command fail in this case, add --min_applied 1`,
+      `no host has applied version ${version}; to make the command fail in this case, add --min-applied 1`,
     );
   if (flags.ignore_failing && failingBefore)
     warnings.push(
@@ -92,7 +92,7 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
     );
   if (flags.ignore_failing && counts.failed && failingBefore === undefined)
     warnings.push(
-      "this node can't tell which hosts were failing before this version, so --ignore_failing has no effect; upgrade the node, or pass another voter to --endpoints",
+      "this node can't tell which hosts were failing before this version, so --ignore-failing has no effect; upgrade the node, or pass another voter to --endpoints",
     );
   return warnings;
 }

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 
 // The decision of `metadctl rollout`: whether a pipeline may go on.
 
-/** The value of `--min_applied`. */
+/** The value of `--min-applied`. */
 export type Minimum = { readonly hosts: number } | { readonly percent: number };
 
 export interface GateFlags {
@@ -24,7 +24,7 @@ export type Outcome = 'passed' | 'failed' | 'timed out' | 'superseded' | 'pendin
 /** A rollout with its decision, as `-o json` prints it. */
 export interface GateResult extends Rollout<AppliedState> {
   readonly outcome: Outcome;
-  /** Only with `--min_applied`: the number of hosts that must have applied the version. */
+  /** Only with `--min-applied`: the number of hosts that must have applied the version. */
   readonly minApplied?: number;
 }
 
@@ -54,7 +54,7 @@ export function checkGate(rollout: Rollout<AppliedState>, flags: GateFlags): Gat
   return decided(isComplete && applied >= (minApplied ?? 0) ? 'passed' : 'pending');
 }
 
-/** Counts the hosts that the version concerns, without those that `--ignore_failing` leaves out. */
+/** Counts the hosts that the version concerns, without those that `--ignore-failing` leaves out. */
 export function countHosts(rollout: Rollout<AppliedState>, flags: GateFlags): number {
   const { applied = 0, failed = 0, delivered, behind, idle, unknown } = rollout.counts;
   return applied + failed + delivered + behind + idle + unknown - countIgnored(rollout, flags);

@@ -56,7 +56,7 @@ version, as metad-agent does. Delivery alone is not enough. With
 --wait, the exit code is 1 at once if a host has failed or is locked out.
 
 Idle hosts pass, even if their agent never started. To detect that, use
---min_applied: the exit code is then 1 unless the rollout passes and at least
+--min-applied: the exit code is then 1 unless the rollout passes and at least
 that many hosts have applied the version. A percentage refers to all hosts that
 the version affects, including idle ones, and always requires at least one host.
 
@@ -161,8 +161,8 @@ function failureOf(rollout: GateResult, flags: RolloutFlags): string {
   const remaining = `${unapplied}${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
   if (applied < minApplied)
     return flags.wait
-      ? `version ${version} is applied on ${plural(applied, 'host')} after ${formatMs(flags.timeout)}, but --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`
-      : `version ${version} is applied on ${plural(applied, 'host')} so far, but --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
+      ? `version ${version} is applied on ${plural(applied, 'host')} after ${formatMs(flags.timeout)}, but --min-applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`
+      : `version ${version} is applied on ${plural(applied, 'host')} so far, but --min-applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
   if (flags.wait)
     return flags.applied
       ? `version ${version} is not applied after ${formatMs(flags.timeout)}: ${remaining}`

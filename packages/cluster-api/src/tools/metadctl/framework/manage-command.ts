@@ -303,7 +303,7 @@ function isOwnMachine(host: string): boolean {
 
 function tokenIn(file: string): string {
   const tokens = readTokenFile(file);
-  if (typeof tokens === 'string') throw new CommandError(`--token_file: ${tokens}`);
+  if (typeof tokens === 'string') throw new CommandError(`--token-file: ${tokens}`);
   return tokens[0] ?? '';
 }
 
@@ -328,7 +328,7 @@ function readPair(certFile: string, keyFile: string): { readonly cert: string; r
 function explain({ kind, message, status, cause }: MetadError, { ca }: ConnectionFlags): CommandError {
   if (status === 401)
     return new CommandError(
-      'the token or certificate is missing, wrong, expired or revoked; pass a valid one with --token_file, or with --cert and --key. If it is valid, check that --endpoints specifies the manage port (9611 by default)',
+      'the token or certificate is missing, wrong, expired or revoked; pass a valid one with --token-file, or with --cert and --key. If it is valid, check that --endpoints specifies the manage port (9611 by default)',
     );
   const code = cause instanceof Error && 'code' in cause ? cause.code : null;
   let advice = UNKNOWN_AUTHORITY.has(code) ? '; pass the ca.crt of the cluster with --ca' : '';

@@ -58,7 +58,7 @@ type Session = Pick<ManageSession, 'client' | 'signal'>;
 export async function addGateway(plan: GatewayPlan, session: Session): Promise<AddedGateway> {
   const { name, file, managedBridges, expires = null } = plan;
   if (managedBridges)
-    await expectFeatures([{ feature: '--managed_bridges', level: ASSIGNMENTS_LEVEL }], session);
+    await expectFeatures([{ feature: '--managed-bridges', level: ASSIGNMENTS_LEVEL }], session);
   const segments = await segmentsOf(plan, session);
   const isResumed = plan.resumes === true && existsSync(file);
   const publicKey = isResumed ? readPublicKey(plan) : writeNewFile(plan);
@@ -103,7 +103,7 @@ export async function createNetworks(
   const createdNetworks: string[] = [];
   for (const network of networks) {
     const isCreated = await maybeCreateNetwork(network, session).catch((error: unknown) => {
-      const advice = `if the network is new, run metadctl network set ${network} --hold_unregistered true`;
+      const advice = `if the network is new, run metadctl network set ${network} --hold-unregistered true`;
       const message = `${done}, but the settings of the network ${network} could not be created: ${reasonOf(error)}; ${advice}`;
       throw new CommandError(printable(message));
     });

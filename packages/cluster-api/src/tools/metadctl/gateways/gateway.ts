@@ -77,9 +77,9 @@ For example, for a hypervisor whose VMs on the bridge br0 are in the network lan
   metadctl gateway add hv1 --network lan=br0
   scp hv1.gateway.yaml root@hv1: && ssh root@hv1 metad-gateway setup hv1.gateway.yaml
 
-With --managed_bridges, metadctl gateway assign adds networks later, without a new file.
+With --managed-bridges, metadctl gateway assign adds networks later, without a new file.
 To change the key or the file's own networks, add the gateway again and install the new file. Then run
-metadctl gateway remove hv1 --keep_newest.`;
+metadctl gateway remove hv1 --keep-newest.`;
 
 function addCommand(options: ProgramOptions): Command {
   return manageCommand(
@@ -126,7 +126,7 @@ function addCommand(options: ProgramOptions): Command {
     .action((name: string, flags: AddFlags, command: Command) =>
       withClient(command, options, async (session) => {
         if (!flags.network && !flags.managed_bridges)
-          throw new CommandError('pass --network, --managed_bridges, or both', EXIT.usage);
+          throw new CommandError('pass --network, --managed-bridges, or both', EXIT.usage);
         const { endpoints, ca } = connectionFlagsOf(command);
         const nodes = readNodes(flags.nodes ?? endpoints);
         const prefer = flags.prefer === undefined ? [] : readNodes(flags.prefer);
@@ -166,7 +166,7 @@ async function warnOfLosses(
   const dropped = previous?.managedBridges?.filter((one) => !managedBridges?.includes(one)) ?? [];
   if (dropped.length > 0)
     warn(
-      `the gateway's previous key has --managed_bridges ${shellWord(dropped.join())}, which the new key does not inherit; with the new file, the gateway serves assigned networks only on the managed bridges listed in that file`,
+      `the gateway's previous key has --managed-bridges ${shellWord(dropped.join())}, which the new key does not inherit; with the new file, the gateway serves assigned networks only on the managed bridges listed in that file`,
     );
   for (const warning of warnings) warn(printable(warning));
 }
@@ -174,7 +174,7 @@ async function warnOfLosses(
 const WAIT_MS = { min: 1000, max: 3_600_000, standard: 60_000 };
 
 const ASSIGN_EXAMPLE = `
-A gateway accepts networks only on the bridges that were passed to metadctl gateway add --managed_bridges. For example:
+A gateway accepts networks only on the bridges that were passed to metadctl gateway add --managed-bridges. For example:
 
   metadctl gateway assign --all --network red=vmbr1:20 --wait
   metadctl gateway assign hv9 --like hv1

@@ -1,4 +1,5 @@
 import { byKind, MAX_HOST_ADDRESSES, MERGE_LEVEL, networkNameOf } from '@metad/kv-store/internal';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
@@ -190,13 +191,13 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressG
     'remove_file',
     'take_over',
   ].find((one) => Reflect.get(flags, one) !== undefined);
-  if (isLegacyCluster && flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if (isLegacyCluster && flag !== undefined) throw needsUpgrade(withHyphens(`--${flag}`));
   if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');
   if (name !== null || unusable === undefined) return;
   const address = addressGrants[0]?.address;
   throw new CommandError(
-    `--${unusable}: ${address} belongs to no host; create one with metadctl host add NAME ${address} --take-over`,
+    `${withHyphens(`--${unusable}`)}: ${address} belongs to no host; create one with metadctl host add NAME ${address} --take-over`,
     EXIT.usage,
   );
 }

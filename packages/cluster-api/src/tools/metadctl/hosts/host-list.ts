@@ -1,4 +1,5 @@
 import { canonicalPath } from '@metad/kv-store';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
 import { guestNameOf, REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
@@ -295,7 +296,7 @@ async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): P
   const flag = (['search', 'instance_id', 'limit', 'cursor'] as const).find(
     (one) => flags[one] !== undefined,
   );
-  if (flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if (flag !== undefined) throw needsUpgrade(withHyphens(`--${flag}`));
   if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
   const mappings = await readMappings(session);
   const { rules } = await session.client.rules.get({ signal: session.signal });

@@ -35,7 +35,7 @@ export async function warningsOfUnreached(
       printable(
         isMacClient(ip)
           ? `no gateway serves the network ${network}, so ${ip} gets no metadata yet; ${adviceFor(network)}`
-          : `no proxy or listener serves the network ${network}, so ${ip} gets no metadata yet; check the network name, or give the network a trusted proxy (metadctl network set --add_proxies) or its own listener on the nodes`,
+          : `no proxy or listener serves the network ${network}, so ${ip} gets no metadata yet; check the network name, or give the network a trusted proxy (metadctl network set --add-proxies) or its own listener on the nodes`,
       ),
     );
   }

@@ -133,7 +133,7 @@ export class ImportBuffer {
     if (typeof value === 'string' ? !value.isWellFormed() : !isUtf8(value))
       return 'the value is not UTF-8 text; store it as base64';
     if (Buffer.byteLength(value) <= this.#maxValueBytes) return null;
-    return `the value has more than ${this.#maxValueBytes} bytes; raise --max_value_size for this command and on the nodes`;
+    return `the value has more than ${this.#maxValueBytes} bytes; raise --max-value-size for this command and on the nodes`;
   }
 
   #count(bytes: number): void {

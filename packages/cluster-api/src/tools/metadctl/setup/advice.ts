@@ -1,4 +1,5 @@
 import { shellWord } from '../../shared/text.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { CommandError } from '../framework/command-error.ts';
 
 // Advice must run as it is printed, and on the same cluster. Nodes and planners write it without knowing the operator's flags,
@@ -13,7 +14,7 @@ const WITH_CONNECTION = /metadctl (status|found|backup(?= FILE)|(check|member|ga
 export function withFlags(text: string, keys: Flags, connection: Flags = {}): string {
   const adding = (flags: Flags) => (command: string) =>
     Object.entries(flags).reduce(
-      (all, [name, value]) => (value ? `${all} --${name} ${shellWord(value)}` : all),
+      (all, [name, value]) => (value ? `${all} ${withHyphens(`--${name}`)} ${shellWord(value)}` : all),
       command,
     );
   return text.replace(WITH_KEYS, adding(keys)).replace(WITH_CONNECTION, adding(connection));

@@ -38,7 +38,7 @@ export async function setup(
   const [other] = Object.keys(others);
   if (path !== undefined && other !== undefined)
     throw usage(`--${other} is only for setup without a file, which creates a single-node cluster`);
-  if (path === undefined && isDryRun) throw usage('--dry_run needs a node setup file');
+  if (path === undefined && isDryRun) throw usage('--dry-run needs a node setup file');
   if (flags.network !== undefined && flags.bridge === undefined) throw usage('--network needs --bridge');
   if (path === undefined) {
     const signal = options.interruption();

@@ -5,7 +5,7 @@ import { listAddresses, mayHaveQuorum, type NodeFacts, nodeAt, type Survey } fro
 // What all planners share. A planner returns a plan, or throws its refusal as a CommandError.
 
 export interface Plan {
-  /** What the command would do, in this order, for `--dry_run`. */
+  /** What the command would do, in this order, for `--dry-run`. */
   readonly steps: readonly string[];
   /** What it would lose or put at risk, in whole sentences. The operator must agree to each. */
   readonly risks: readonly string[];

@@ -134,7 +134,7 @@ function adviceOn(losing: readonly NodeFacts[], survey: Survey, record: ClusterR
   if (losing.every(({ isBarred }) => isBarred)) return null;
   const stopped = listStartable(survey, record.cluster);
   const start = stopped && `start the stopped nodes at ${stopped}. If that gives no quorum, `;
-  return `To keep those writes, ${start}save the newest data with metadctl backup FILE --from_survivors, and restore that file: see "Recover from the surviving copies" in docs/operations/incidents.md.`;
+  return `To keep those writes, ${start}save the newest data with metadctl backup FILE --from-survivors, and restore that file: see "Recover from the surviving copies" in docs/operations/incidents.md.`;
 }
 
 function silentIn(survey: Survey): string[] {
