@@ -5,7 +5,7 @@ import { certCommand } from './access/cert.ts';
 import { contextCommand } from './access/context.ts';
 import { tokenCommand } from './access/token.ts';
 import { eraseCommand } from './admin/erase.ts';
-import { foundCommand } from './admin/found.ts';
+import { foundCommand } from './admin/bootstrap.ts';
 import { checkCommand } from './admin/health.ts';
 import { memberCommand } from './admin/member.ts';
 import { statusCommand } from './admin/status.ts';
