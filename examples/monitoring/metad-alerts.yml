@@ -58,7 +58,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} gateways of {{ $labels.job }} have stopped contacting the cluster: their VMs get no metadata"
-          action: Find the silent gateways with metadctl gateway list, and start them. If a hypervisor is off on purpose, run metadctl gateway off NAME.
+          action: Find the silent gateways with metadctl gateway list, and start them. If a hypervisor is off on purpose, run metadctl gateway mute NAME.
           page: docs/operations/monitoring.md#gateways
 
       - alert: MetadGatewayProblem

@@ -56,7 +56,7 @@ const CLUSTER = `
   get() { on $1 curl -fsS --noproxy '*' --connect-timeout 2 "\${@:2}"; }
   patiently=(--retry 60 --retry-delay 1 --retry-all-errors)
   for n in 1 2 3; do get voter-$n "\${patiently[@]}" --cacert pki/ca.crt https://10.0.0.$n:9611/health; done
-  metadctl found
+  metadctl member bootstrap
   metadctl status --wait
   metadctl put /nodes/web-1/role web
   metadctl host add web-1 10.0.1.11

@@ -64,7 +64,7 @@ metadctl host add web-1 127.0.0.11 --audience vault --claim role=web
 ask 127.0.0.11 '{"audience": "vault"}' > later
 try 'a later host of the name' later
 
-metadctl identity off --yes
+metadctl identity disable --yes
 echo "off, cached: $(login bound)"
 refresh_keys
 echo "off, fetched: $(login bound)"
@@ -105,7 +105,7 @@ describe(
       expect(seconds).toBeLessThanOrEqual(600);
     });
 
-    test('after identity off, Vault accepts a token until it is made to fetch the key set', () => {
+    test('after identity disable, Vault accepts a token until it is made to fetch the key set', () => {
       expect(resultOf('off, cached')).toContain('"client_token"');
       expect(resultOf('off, fetched')).toContain('error verifying token signature');
     });

@@ -136,6 +136,21 @@ test.each(['backup', 'verify'])(
   },
 );
 
+test.for([
+  { answer: 'n', code: 1, files: [] },
+  { answer: 'y', code: 0, files: ['list'] },
+])(
+  'backup list asks on a terminal, and ends with $code after $answer',
+  skipFor(hasScript ? null : 'script of util-linux is missing'),
+  async ({ answer, code, files }) => {
+    expect(await shell(`script -qec 'metadctl backup list' /dev/null <<< ${answer}`)).toEqual({
+      code,
+      output: expect.stringMatching(/including secrets.*Write a backup to \.\/list\? \[y\/N\]/s),
+    });
+    expect(readdirSync(folder)).toEqual(files);
+  },
+);
+
 const temporaryEntries = () => readdirSync(temporary, { recursive: true, encoding: 'utf8' });
 
 async function expectPrivateCopy(): Promise<void> {

@@ -42,7 +42,7 @@ test('invite explains its string, and revoke ends it', async () => {
   });
   expect(await through(1, `member revoke ${made.split('\n')[0]}`)).toEqual({
     code: 2,
-    output: 'metadctl: expected the 12 hex digits of an invitation; see metadctl member invitations\n',
+    output: 'metadctl: expected the 12 hex digits of an invitation; see metadctl invitation list\n',
   });
 });
 
@@ -136,7 +136,7 @@ test('a voter that leaves is a reason to revoke the valid invitations', async ()
 test('remove warns only if the invitation would admit the learner again', async () => {
   expect(await ok(`member remove ${cluster.idOf(GOES)}`)).not.toContain('warning');
   expect(await ok(`member remove ${cluster.idOf(STAYS)}`)).toContain(
-    `metadctl member revoke ${invitation}\n`,
+    `metadctl invitation revoke ${invitation}\n`,
   );
 });
 

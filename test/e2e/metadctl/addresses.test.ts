@@ -158,7 +158,7 @@ test('a pattern that hides nothing gets a warning, and a range is not an address
   expect((await stored('star'))?.rules).toEqual([{ path: '/nodes/star', mode: 1 }]);
   expect(await run('host add all 10.0.5.0/24')).toMatchObject({
     code: 2,
-    output: expect.stringContaining('use metadctl range set'),
+    output: expect.stringContaining('use metadctl range replace'),
   });
 });
 

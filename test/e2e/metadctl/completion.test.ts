@@ -35,6 +35,16 @@ test('completes commands, options and their values', async () => {
   expect(await offered('get', '--ca', '')).toEqual([':files']);
 });
 
+test('offers options with hyphens, and understands both spellings', async () => {
+  for (const start of ['--dry', '--dry-', '--dry_']) expect(await offered('put', start)).toEqual(['--dry-run']);
+  for (const flag of ['--token-file', '--token_file']) expect(await offered('get', flag, '')).toEqual([':files']);
+});
+
+test('offers only the current name of a command', async () => {
+  expect(await offered('range', '')).toEqual(['replace', 'list', 'show', 'edit', 'remove']);
+  expect(await offered('fo')).toEqual([]);
+});
+
 test('completes paths from the cluster', async () => {
   expect(await offered('get', ...endpoints(), '')).toEqual(['/name', '/nodes/']);
   expect(await offered('get', ...endpoints(), '/nodes/web-')).toEqual(['/nodes/web-1/']);

@@ -211,7 +211,7 @@ test('all voters have lost their addresses, and their learner follows the move',
   await site.ok(
     `metadctl cluster add-learner 10.0.0.6 ${PACKAGE} --reports; metadctl cluster add-learner 10.0.0.6`,
   );
-  expect(await site.ok('metadctl member invitations')).toMatch(/^ID.*\n.* never +reports .*\n$/);
+  expect(await site.ok('metadctl invitation list')).toMatch(/^ID.*\n.* never +reports .*\n$/);
   const moved = THREE.map((address) => address.replace(/\d$/, '4$&'));
   for (const [at, address] of THREE.entries()) {
     symlinkSync(address, site.lab.path(moved[at] ?? ''));

@@ -92,7 +92,7 @@ test('init --add completes after a crash at each of its steps', LONG, async () =
 });
 
 test(
-  'without SSH, the files make the cluster; after metadctl found, init never founds it again',
+  'without SSH, the files make the cluster; after metadctl member bootstrap, init never founds it again',
   LONG,
   async () => {
     const lab = await Lab.open(...NODES);
@@ -105,7 +105,7 @@ test(
     expect(await lab.run('10.0.0.1', setup(2))).toEqual(
       refusal(/is node 1 of the cluster, but the file is for node 2/),
     );
-    await lab.ok(OPERATOR, 'metadctl found');
+    await lab.ok(OPERATOR, 'metadctl member bootstrap');
     await expectThreeVoters(lab);
     for (const node of NODES) await lab.ok(node, WIPE);
     expect(await lab.run(OPERATOR, `${INIT} --ssh root`)).toEqual(

@@ -62,7 +62,7 @@ export class FoundingWorld {
     for (let i = 0; i < 400 * this.#machines.length; i += 1) {
       const machine = this.#pick();
       if (machine.process === null) this.#start(machine);
-      // The operator runs `metadctl found` on one node. By chance, none may have started with --found.
+      // The operator runs `metadctl member bootstrap` on one node. By chance, none may have started with --found.
       if (i === 0) machine.process?.founding.allow([]);
       this.#look(machine);
       this.#check();

@@ -58,7 +58,10 @@ export interface NodeConfig {
   readonly advertiseManage?: string | null;
 
   readonly start: Start;
-  /** Whether a node with an empty data directory may bootstrap a cluster before an operator runs `metadctl found`. */
+  /**
+   * Whether a node with an empty data directory may bootstrap a cluster before an operator runs `metadctl member
+   * bootstrap`.
+   */
   readonly mayFound: boolean;
   /** The backup to restore, and the `HOST:PORT` of the only member of the new cluster. */
   readonly restore: { readonly file: string; readonly addr: string } | null;

@@ -1,4 +1,5 @@
-// The commands of metadctl 0.1.0, which use the cluster port. They are hidden from the help, and stay for existing scripts.
+// The earlier names of renamed commands, and the commands of metadctl 0.1.0, which use the cluster port. They are hidden
+// from the help, and stay for existing scripts.
 
 import { withHyphens } from './framework/option-spelling.ts';
 import type { IncomingMessage } from 'node:http';
@@ -20,6 +21,8 @@ import {
   type WaysToConnect,
 } from '../../server/for-tools.ts';
 import { formatBytes } from '../shared/text.ts';
+import { bootstrapCommand } from './admin/bootstrap.ts';
+import { listInvitationsCommand, revokeInvitationCommand } from './admin/invitations.ts';
 import { isDirectory, isUrl } from './backup-targets/backup-target.ts';
 import { backUp } from './backups/backup-to-file.ts';
 import type { BackupSource } from './backups/take-backup.ts';
@@ -51,6 +54,20 @@ interface Port extends Endpoint {
 }
 
 type Print = ProgramOptions['print'];
+
+/** Adds the names that commands had up to release 0.9.0. `program` may have only some of its commands. */
+export function addEarlierNames(program: Command, options: ProgramOptions): void {
+  const find = (parent: Command | undefined, name: string) => parent?.commands.find((one) => one.name() === name);
+  find(find(program, 'gateway'), 'mute')?.alias('off');
+  find(find(program, 'gateway'), 'unmute')?.alias('on');
+  find(find(program, 'identity'), 'disable')?.alias('off');
+  find(find(program, 'range'), 'replace')?.alias('set');
+  // These commands have moved to another group, which an alias cannot express.
+  program.addCommand(bootstrapCommand(options).name('found'), { hidden: true });
+  find(program, 'member')
+    ?.addCommand(listInvitationsCommand(options).name('invitations'), { hidden: true })
+    .addCommand(revokeInvitationCommand(options), { hidden: true });
+}
 
 /** Adds the hidden command `snapshot`, and the hidden flag `--endpoint` of `status` and `backup`. */
 export function addDeprecatedCommands(program: Command, { print, interruption }: ProgramOptions): void {

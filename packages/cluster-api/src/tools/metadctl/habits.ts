@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import { CommandError, EXIT } from './framework/command-error.ts';
+import { confirm, hasTerminal } from './framework/confirm.ts';
+import type { ProgramOptions } from './framework/manage-command.ts';
 import { withHyphens } from './framework/option-spelling.ts';
 
 // What users of etcdctl, kubectl, consul and git type from habit. A command that means the same here is an alias. One that
@@ -24,6 +26,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   tokens: 'token',
   contexts: 'context',
   gateways: 'gateway',
+  invitations: 'invitation',
 };
 
 const NEW_CLUSTER = 'to create a cluster, run metadctl init ADDRESS...';
@@ -32,7 +35,8 @@ const SHRINK = 'to give free space back to the disk, run metadctl member shrink'
 const SET_NETWORK =
   'a network exists as soon as you use its name; to give it settings, run metadctl network set NAME';
 const SET_PROFILE = 'to create a profile or to change one, run metadctl profile set NAME';
-const SET_RANGE = 'to create a range or to replace one, run metadctl range set RANGE';
+const SET_RANGE = 'to create a range or to replace one, run metadctl range replace RANGE';
+const INVITE = 'to create an invitation, run metadctl member invite';
 const LIST_BACKUPS = 'to list the backups in a folder or a bucket, run metadctl backups PLACE';
 const TAKE_BACKUP = 'to save a backup, run metadctl backup FILE';
 const CHECK_BACKUP = 'to check a backup, run metadctl verify FILE';
@@ -58,7 +62,7 @@ const BACKUP_HINTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 const HINTS: Readonly<Record<string, string>> = {
-  bootstrap: `${NEW_CLUSTER}; if its nodes are already running and waiting for bootstrap, run metadctl found`,
+  bootstrap: `${NEW_CLUSTER}; if its nodes are already running and waiting for bootstrap, run metadctl member bootstrap`,
   'cluster init': NEW_CLUSTER,
   'cluster create': NEW_CLUSTER,
   install: 'to make this machine a node, run metadctl setup',
@@ -75,6 +79,8 @@ const HINTS: Readonly<Record<string, string>> = {
   rule: GRANTS,
   upgrade: 'to upgrade the nodes, run metadctl cluster upgrade --package FILE',
   'token delete': 'to revoke all tokens of a credential, run metadctl token revoke NAME',
+  'invitation add': INVITE,
+  'invitation create': INVITE,
   'network add': SET_NETWORK,
   'network create': SET_NETWORK,
   'profile add': SET_PROFILE,
@@ -197,7 +203,7 @@ export function withOwnNames(args: readonly string[]): readonly string[] {
 /** Replaces the verb in `host rm` and its like, unless the group has a command of that name. */
 export function withOwnVerb(program: Command, args: readonly string[]): readonly string[] {
   const [name, verb = ''] = args;
-  const known = program.commands.find((group) => group.name() === name)?.commands.map((one) => one.name());
+  const known = program.commands.find((group) => group.name() === name)?.commands.flatMap((one) => [one.name(), ...one.aliases()]);
   if (known === undefined || known.length === 0 || known.includes(verb)) return args;
   if (verb === 'help') return [...helpTopic(args.toSpliced(1, 1)), '--help'];
   const own = VERBS.get(verb);
@@ -210,9 +216,12 @@ function helpTopic(words: readonly string[]): readonly string[] {
   return end === -1 ? words : words.slice(0, end);
 }
 
-/** Lets `backup list` and its like say what they do. They still do it, because a script may use such a name. */
-export function warnOfBackupVerbs(program: Command): void {
-  program.hook('preAction', (_, command) => {
+/**
+ * Lets `backup list` and its like say what they do, and asks on a terminal before such a file is written. Without a
+ * terminal they still do it, because a script may use such a name.
+ */
+export function warnOfBackupVerbs(program: Command, { interruption }: ProgramOptions): void {
+  program.hook('preAction', async (_, command) => {
     const [name, [word = '']] = [command.name(), command.args];
     const hint = BACKUP_HINTS.get(word);
     if (hint === undefined || (name !== 'backup' && name !== 'backups')) return;
@@ -220,5 +229,6 @@ export function warnOfBackupVerbs(program: Command): void {
     process.stderr.write(
       `metadctl: warning: ${name} has no subcommand "${word}", so this ${effect} ./${word}; ${hint}\n`,
     );
+    if (name === 'backup' && hasTerminal()) await confirm(`Write a backup to ./${word}?`, interruption());
   });
 }

@@ -1,11 +1,11 @@
-import { Command, Help } from 'commander';
+import { Command } from 'commander';
 import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
 import { certCommand } from './access/cert.ts';
 import { contextCommand } from './access/context.ts';
 import { tokenCommand } from './access/token.ts';
 import { eraseCommand } from './admin/erase.ts';
-import { foundCommand } from './admin/bootstrap.ts';
+import { invitationCommand } from './admin/invitations.ts';
 import { checkCommand } from './admin/health.ts';
 import { memberCommand } from './admin/member.ts';
 import { statusCommand } from './admin/status.ts';
@@ -21,12 +21,13 @@ import { debugCommand } from './debug/debug.ts';
 import { readersCommand } from './delivery/readers.ts';
 import { requestsCommand } from './delivery/requests.ts';
 import { rolloutCommand } from './delivery/rollout.ts';
-import { addDeprecatedCommands } from './deprecated-commands.ts';
-import { COMMON_OPTIONS, type ProgramOptions } from './framework/manage-command.ts';
+import { addDeprecatedCommands, addEarlierNames } from './deprecated-commands.ts';
+import { type ProgramOptions } from './framework/manage-command.ts';
 import { withHyphens } from './framework/option-spelling.ts';
 import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
 import { warnOfBackupVerbs, withOptionHint } from './habits.ts';
+import { HELP } from './help.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
@@ -48,10 +49,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
     status: statusCommand,
     'transfer-leader': transferLeaderCommand,
     member: (options) => updatingKeys(memberCommand(options), options),
+    invitation: invitationCommand,
     cluster: clusterCommand,
     check: (options) => warningOfRestore(checkCommand(options)),
     debug: debugCommand,
-    found: foundCommand,
   },
   'Backups:': BACKUP_COMMANDS,
   'Setup:': {
@@ -76,8 +77,7 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     .helpOption('-h, --help', 'Show this help')
     .helpCommand(false)
     .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
-    // By default, commander does not wrap descriptions that have fewer than 40 columns, as in `host --help`.
-    .configureHelp({ groupItems, minWidthToWrap: 20 })
+    .configureHelp(HELP)
     .configureOutput({
       outputError: (text, write) =>
         write(withoutControls(withoutSecrets(withOptionHint(text))).replace(/^error: /, 'metadctl: ')),
@@ -89,17 +89,12 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     for (const [name, make] of Object.entries(group))
       if (!isKnown || name === wanted) program.addCommand(make(options).helpGroup(heading));
   program.addCommand(completeCommand(options), { hidden: true });
+  addEarlierNames(program, options);
   addDeprecatedCommands(program, options);
-  warnOfBackupVerbs(program);
+  warnOfBackupVerbs(program, options);
   inheritSettings(program);
   return program;
 }
-
-/** Puts a command's own options before those that most commands share. */
-const groupItems: Help['groupItems'] = (all, visible, headingOf) => {
-  const groups = [...new Help().groupItems(all, visible, headingOf)];
-  return new Map(groups.sort(([a], [b]) => Number(a === COMMON_OPTIONS) - Number(b === COMMON_OPTIONS)));
-};
 
 /**
  * Gives all subcommands the program's exit handling and error format. Commander's `addCommand` does not pass them on.

@@ -20,7 +20,7 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
   }),
   invitation: ({ name, when }) => ({
     fault: `the invitation ${name} ${when}; after that no learner can use it to join or rejoin the cluster`,
-    remedy: `give the learners that use it a new invitation from metadctl member invite, then run metadctl member revoke ${name}`,
+    remedy: `give the learners that use it a new invitation from metadctl member invite, then run metadctl invitation revoke ${name}`,
   }),
   credential: ({ name, when }) => {
     const gateway = /^gateway (.+)/.exec(name)?.[1];

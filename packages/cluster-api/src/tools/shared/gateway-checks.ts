@@ -29,7 +29,7 @@ const PROBLEMS: Readonly<
   silent: {
     label: 'silent',
     remedy: (name) =>
-      `run metad-gateway status on its hypervisor. Check that the gateway is running, that it can reach a node, and that its key was not lost in a restore of the cluster. If the gateway is off on purpose, run metadctl gateway off ${name}`,
+      `run metad-gateway status on its hypervisor. Check that the gateway is running, that it can reach a node, and that its key was not lost in a restore of the cluster. If the gateway is off on purpose, run metadctl gateway mute ${name}`,
   },
   unguarded: {
     label: 'no guard',

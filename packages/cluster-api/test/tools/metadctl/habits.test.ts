@@ -61,6 +61,7 @@ test.each([
   'constructor',
   'snapshot --insecure',
   'token rm ci',
+  'range set 10.0.0.0/8',
 ])('%s stays as it is', (line) => {
   expect(understood(line)).toBe(line);
 });
@@ -83,12 +84,13 @@ test.each([
   ['help', 0, /^Usage: metadctl \[options\] \[command\]/],
   ['version', 0, /^metadctl \d+\.\d+\.\d+\n$/],
   ['snapshot save now.db', 2, /^metadctl: unknown command 'snapshot save'; .* metadctl backup FILE\n$/],
-  ['bootstrap', 2, /metadctl init ADDRESS.*metadctl found/],
+  ['bootstrap', 2, /metadctl init ADDRESS.*metadctl member bootstrap/],
   ['network add lan', 2, /metadctl network set NAME\n$/],
   ['profiles create web', 2, /metadctl profile set NAME\n$/],
   ['profile add web', 2, /metadctl profile set NAME\n$/],
-  ['range add 10.0.0.0/8', 2, /metadctl range set RANGE\n$/],
+  ['range add 10.0.0.0/8', 2, /metadctl range replace RANGE\n$/],
   ['backup list /srv/backups', 2, /^metadctl: unknown command 'backup list'; .* metadctl backups PLACE\n$/],
+  ['invitation create', 2, /metadctl member invite\n$/],
   ['backup verify now.backup', 2, /metadctl verify FILE\n$/],
   ['add-learner 4', 2, /metadctl member add ID ADDRESS --learner\n$/],
   ['rule list', 2, /metadctl host show ADDRESS; .* host edit NAME with --path, --allow or --forbid\n$/],
@@ -97,6 +99,10 @@ test.each([
   ['get /a --prefix', 2, /^metadctl: unknown option '--prefix'; .* all that is below it\n$/],
   ['get /a --cacert=ca.crt', 2, /pass --ca FILE\n$/],
   ['get /a --keys-only', 2, /metadctl list PATH\n$/],
+  ['get /a --keys_only', 2, /metadctl list PATH\n$/],
+  ['put /a b --dry-rum', 2, /unknown option '--dry-rum'\n\(Did you mean --dry-run\?\)/],
+  ['get /a --dry-run', 2, /unknown option '--dry-run'/],
+  ['get /a --token_file', 2, /option '--token-file <path>' argument missing/],
   ['--endpoints ftp://a get /a', 2, /--endpoints: expected HOST:PORT/],
   ['--context lab stauts', 2, /unknown command 'stauts'/],
   ['del /a', 2, /with all that is below it, run metadctl delete PATH/],
@@ -121,7 +127,8 @@ test.each([
   ['backup', 'backups'],
   ['backups', 'backup-place list'],
   ['backup-place', 'backups'],
-  ['range set', 'range edit'],
+  ['range replace', 'range edit'],
+  ['invitation', 'member invite'],
 ])('the help of %s names its twin %s', async (command, twin) => {
   expect((await run(`help ${command}`)).output).toContain(`metadctl ${twin}`);
 });

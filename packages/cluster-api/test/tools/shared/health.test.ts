@@ -591,7 +591,7 @@ test.for<[string, Situation, Said]>([
     reporting(3, { expiries: [{ kind: 'invitation', name: 'abc', left_ms: 5000 }] }),
     {
       'warning expiry':
-        /^the invitation abc expires in 5s.* => .*member invite, then run metadctl member revoke abc$/,
+        /^the invitation abc expires in 5s.* => .*member invite, then run metadctl invitation revoke abc$/,
     },
   ],
   [

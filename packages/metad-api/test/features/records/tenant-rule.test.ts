@@ -116,7 +116,7 @@ test('a network does not pass to another tenant while the VMs of one of its gate
   const response = await cluster.manage('PUT', NETWORK, { tenant: 'blue' });
   expect([response.status, await response.text()]).toEqual([
     409,
-    expect.stringMatching(/unknown on the gateways hv2;.*metadctl gateway off/),
+    expect.stringMatching(/unknown on the gateways hv2;.*metadctl gateway mute/),
   ]);
   await cluster.write('PUT', '/v1/gateway-status/hv2', { off: true });
   await cluster.write('PUT', NETWORK, { tenant: 'blue' });

@@ -95,7 +95,7 @@ async function make({ expires, ...terms }: Terms, origin: Origin, deps: Invitati
     .slice(0, -KEPT_ENDED);
   if (existing.length - dropped.length >= MAX_INVITATIONS)
     return conflict(
-      `the cluster has reached its limit of ${MAX_INVITATIONS} invitations; revoke some with metadctl member revoke`,
+      `the cluster has reached its limit of ${MAX_INVITATIONS} invitations; revoke some with metadctl invitation revoke`,
     );
   const secret = newSecret();
   const made = {

@@ -145,7 +145,7 @@ export class Founding {
     const nodes = [...this.#members.keys()].filter((node) => !this.#without.has(node)).sort((a, b) => a - b);
     if (!this.#isMajority(nodes.length)) {
       return wait(
-        `too many members are left out by metadctl found --without: the remaining nodes (${nodes.join(', ')}) are not a majority. Restart the members to reset the exclusions`,
+        `too many members are left out by metadctl member bootstrap --without: the remaining nodes (${nodes.join(', ')}) are not a majority. Restart the members to reset the exclusions`,
       );
     }
     if (!nodes.includes(this.#node))
@@ -202,7 +202,7 @@ export class Founding {
       return `node ${node} (${reason})`;
     });
     const advice = this.#isMajority(this.#members.size - nodes.length)
-      ? `. If there never was a cluster and you want to bootstrap without the unreachable nodes, run metadctl found --without ${nodes.join(',')}`
+      ? `. If there never was a cluster and you want to bootstrap without the unreachable nodes, run metadctl member bootstrap --without ${nodes.join(',')}`
       : '';
     return `cluster bootstrap is waiting for ${unreachable.join(', ')}${advice}`;
   }
@@ -219,7 +219,7 @@ export class Founding {
 
 const NOT_ALLOWED =
   'the data directory is empty, and other machines can reach this node, so it does not bootstrap a cluster automatically. If the directory should contain data, stop the node and check ' +
-  'whether the disk is mounted; to bootstrap a new cluster, run metadctl found, or start the node with --found';
+  'whether the disk is mounted; to bootstrap a new cluster, run metadctl member bootstrap, or start the node with --found';
 
 function foundingOf(probe: MemberProbe | undefined): FoundingView | null {
   return probe?.type === 'answered' ? probe.founding : null;

@@ -92,5 +92,5 @@ function foundingText(
   const members = [...founders].map(([node, addr]) => `${node}=${addr}`).join(',');
   return mayFound || proposal !== undefined
     ? `it starts a new cluster with the members ${members}`
-    : `after you run metadctl found, it starts a new cluster with the members ${members}`;
+    : `after you run metadctl member bootstrap, it starts a new cluster with the members ${members}`;
 }

@@ -76,7 +76,10 @@ export class OwnIdentity {
     this.#loop?.stop();
   }
 
-  /** Implements `metadctl found`: allows a new cluster without these members. Returns null, or why that is not possible. */
+  /**
+   * Implements `metadctl member bootstrap`: allows a new cluster without these members. Returns null, or why that is
+   * not possible.
+   */
   allowFounding(without: readonly NodeId[]): string | null {
     if (this.#identity.cluster !== null) return 'this node already belongs to a cluster';
     if (this.#loop instanceof FoundingLoop) return this.#loop.allow(without);

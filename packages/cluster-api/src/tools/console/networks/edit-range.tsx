@@ -27,8 +27,8 @@ export function rangeDraft(range: ManagedRange): RangeDraft {
 }
 
 /**
- * Plans to add, edit or remove a range, like `metadctl range set`, `edit` and `remove`. `keys` are the changed keys of
- * its mapping; null removes the range.
+ * Plans to add, edit or remove a range, like `metadctl range replace`, `edit` and `remove`. `keys` are the changed keys
+ * of its mapping; null removes the range.
  */
 export async function planRangeChange(
   { range, base }: RangeDraft,

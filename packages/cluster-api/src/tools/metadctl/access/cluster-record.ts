@@ -47,7 +47,7 @@ const RECORD = z.object({
   listen: z.string().optional(),
   /**
    * Written before the nodes are told to bootstrap the cluster: the ids of their data directories. The request may be repeated
-   * only for exactly these. Empty if `metadctl found` has sent it.
+   * only for exactly these. Empty if `metadctl member bootstrap` has sent it.
    */
   founded_on: z.array(z.string()).optional(),
   /** The id of the cluster, once a node has reported it. */

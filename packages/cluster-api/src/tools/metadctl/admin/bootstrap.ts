@@ -16,11 +16,11 @@ import { waitUntil } from '../framework/progress.ts';
 const FOUNDING_PATIENCE_MS = 10_000;
 
 /**
- * `found`: allows a node with an empty data directory to found (bootstrap) a cluster with the members of its
+ * `member bootstrap`: allows a node with an empty data directory to bootstrap a cluster with the members of its
  * `initial_cluster`.
  */
-export function foundCommand(options: ProgramOptions): Command {
-  return manageCommand('found', 'Bootstrap a new cluster from nodes with empty data directories.')
+export function bootstrapCommand(options: ProgramOptions): Command {
+  return manageCommand('bootstrap', 'Bootstrap a new cluster from nodes with empty data directories.')
     .option(
       '--without <ids>',
       'IDs of nodes in the initial_cluster setting to leave out of the new cluster, such as 3,4. You can add these nodes later',

@@ -71,7 +71,7 @@ function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict,
     );
   if (state !== 'up')
     return fail(
-      `it is not reporting (${stateOf(gateway)}), so it is unknown which CAs it trusts; start it, or run metadctl gateway off ${name}`,
+      `it is not reporting (${stateOf(gateway)}), so it is unknown which CAs it trusts; start it, or run metadctl gateway mute ${name}`,
     );
   if (authorities === null)
     return fail('it does not report which CAs it trusts; upgrade metad-gateway on its hypervisor');

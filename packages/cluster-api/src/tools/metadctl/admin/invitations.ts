@@ -1,6 +1,6 @@
 import type { ClusterStatus, Invitation, NewInvitation } from '@metad/metad-api/client';
 import { readDuration } from '@metad/metad-api/internal';
-import { type Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { formatSpan, printable, shortTime } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
@@ -23,11 +23,20 @@ interface InviteFlags {
 }
 
 /**
- * `member invite`, `member invitations` and `member revoke`: manage invitations. An invitation is a secret with which a
- * node joins by itself as an invited learner: an untrusted read replica that can never vote.
+ * `invitation`: an invitation is a secret with which a node joins by itself as an invited learner: an untrusted read
+ * replica that can never vote.
  */
-export function invitationCommands(options: ProgramOptions): Command[] {
-  const invite = manageCommand(
+export function invitationCommand(options: ProgramOptions): Command {
+  return new Command('invitation')
+    .description('List and revoke the invitations with which learners join the cluster.')
+    .addCommand(listInvitationsCommand(options))
+    .addCommand(revokeInvitationCommand(options))
+    .addHelpText('after', '\nTo create an invitation, use metadctl member invite.');
+}
+
+/** `member invite`: creates an invitation. */
+export function inviteCommand(options: ProgramOptions): Command {
+  return manageCommand(
     'invite',
     'Create an invitation: a secret that lets new nodes join the cluster as learners (read-only, non-voting nodes).',
   )
@@ -71,9 +80,11 @@ export function invitationCommands(options: ProgramOptions): Command[] {
         show(created, { table: () => describeCreated(created), value: () => created.invitation });
       }),
     );
+}
 
-  const list = manageCommand(
-    'invitations',
+export function listInvitationsCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'list',
     'List the invitations created by metadctl member invite. The secrets are not shown.',
   ).action((_: unknown, command: Command) =>
     withClient(command, options, async ({ client, signal, show }) => {
@@ -84,12 +95,14 @@ export function invitationCommands(options: ProgramOptions): Command[] {
       });
     }),
   );
+}
 
-  const revoke = manageCommand(
+export function revokeInvitationCommand(options: ProgramOptions): Command {
+  return manageCommand(
     'revoke',
     'Revoke an invitation. Learners that already joined with it remain members.',
   )
-    .argument('<invitation>', 'ID of the invitation, as shown by metadctl member invitations', checkId)
+    .argument('<invitation>', 'ID of the invitation, as shown by metadctl invitation list', checkId)
     .action((id: string, _: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const revoked = await client.cluster.revokeInvitation(id, { signal });
@@ -97,8 +110,6 @@ export function invitationCommands(options: ProgramOptions): Command[] {
         show(revoked, { table: () => text, value: () => id });
       }),
     );
-
-  return [invite, list, revoke];
 }
 
 const INVITE_EXAMPLE = `
@@ -142,7 +153,7 @@ const checkExpiry = checked(
 function checkId(text: string): string {
   if (/^[\da-f]{12}$/.test(text)) return text;
   throw new CommandError(
-    'expected the 12 hex digits of an invitation; see metadctl member invitations',
+    'expected the 12 hex digits of an invitation; see metadctl invitation list',
     EXIT.usage,
   );
 }

@@ -115,7 +115,7 @@ export class MemberChanges {
     else this.#say(`node ${id} is not a member`);
     if (member !== undefined && isInvited(member) && member.admits)
       this.#session.warn(
-        `the invitation of node ${id} would allow it to rejoin; to prevent that, run metadctl member revoke ${member.invitation}`,
+        `the invitation of node ${id} would allow it to rejoin; to prevent that, run metadctl invitation revoke ${member.invitation}`,
       );
     await this.#printTolerance(id);
   }
@@ -243,7 +243,7 @@ export class MemberChanges {
     hideProgress();
     this.#session.warn(
       `learners that join with the existing invitations (${listIds(invitations)}) still trust the key of ${listNodes(leaving)}. ` +
-        'If an untrusted person could read that key from the old disk, revoke the invitations with metadctl member revoke',
+        'If an untrusted person could read that key from the old disk, revoke the invitations with metadctl invitation revoke',
     );
   }
 

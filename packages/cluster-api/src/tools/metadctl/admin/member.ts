@@ -11,7 +11,8 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { hideProgress } from '../framework/progress.ts';
-import { invitationCommands } from './invitations.ts';
+import { bootstrapCommand } from './bootstrap.ts';
+import { inviteCommand } from './invitations.ts';
 import { MemberChanges } from './member-changes.ts';
 import { moveCommand } from './member-move.ts';
 
@@ -87,7 +88,7 @@ export function memberCommand(options: ProgramOptions): Command {
 
   const member = new Command('member').description('Add, remove and replace nodes.');
   const changes = [add, promote, demote, remove, replace, moveCommand(options)];
-  for (const command of [...changes, ...invitationCommands(options), snapshot, shrink])
+  for (const command of [...changes, inviteCommand(options), bootstrapCommand(options), snapshot, shrink])
     member.addCommand(command);
   return member.addHelpText('after', NOTES);
 }

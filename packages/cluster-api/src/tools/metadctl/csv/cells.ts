@@ -75,7 +75,7 @@ export function parseInterfaceAddress(text: string): string {
   const read = bits < max - 1 ? readRange(range) : null;
   if (read?.type === 'ok' && read.value === range)
     throw new InvalidArgumentError(
-      'This is a subnet, not a machine. To give a whole IP range access to metadata, use metadctl range set.',
+      'This is a subnet, not a machine. To give a whole IP range access to metadata, use metadctl range replace.',
     );
   return address;
 }

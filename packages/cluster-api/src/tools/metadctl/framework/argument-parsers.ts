@@ -49,7 +49,7 @@ export function parseAddress(text: string): string {
   if (address !== null) return address;
   throw new InvalidArgumentError(
     text.includes('/')
-      ? 'Expected one address. For a range, use metadctl range set.'
+      ? 'Expected one address. For a range, use metadctl range replace.'
       : 'Expected an IP address, such as 10.0.0.13, or 10.0.0.13@red in the network red; or a MAC address, such as 52:54:00:00:00:13@red.',
   );
 }

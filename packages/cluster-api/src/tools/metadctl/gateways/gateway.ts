@@ -66,8 +66,8 @@ export function gatewayCommand(options: ProgramOptions): Command {
     .addCommand(assignCommand(options))
     .addCommand(listCommand(options))
     .addCommand(showCommand(options))
-    .addCommand(markCommand('off', options))
-    .addCommand(markCommand('on', options))
+    .addCommand(muteCommand('mute', options))
+    .addCommand(muteCommand('unmute', options))
     .addCommand(removeCommand(options));
 }
 
@@ -277,17 +277,17 @@ function showCommand(options: ProgramOptions): Command {
     );
 }
 
-function markCommand(word: 'off' | 'on', options: ProgramOptions): Command {
-  const off = word === 'off';
+function muteCommand(word: 'mute' | 'unmute', options: ProgramOptions): Command {
+  const off = word === 'mute';
   const help = off
     ? 'Mark a gateway as intentionally off, so that health checks do not warn that it is unreachable.'
-    : 'Clear the mark set by gateway off, so that health checks cover the gateway again.';
+    : 'Clear the mark set by gateway mute, so that health checks cover the gateway again.';
   const mark = manageCommand(word, help);
   return mark.argument(...NAME).action((name: string, _: unknown, command: Command) =>
     withClient(command, options, async (session) => {
       await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
       const text = off
-        ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared when you run "metadctl gateway on ${name}", when the gateway next starts, or when it contacts the cluster more than an hour from now`
+        ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared when you run "metadctl gateway unmute ${name}", when the gateway next starts, or when it contacts the cluster more than an hour from now`
         : `the gateway ${name} is not marked as off; metadctl check health shows a warning if it stops reporting`;
       session.show({ name, off }, { table: () => text, value: () => name });
     }),

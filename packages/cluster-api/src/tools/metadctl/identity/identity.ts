@@ -30,7 +30,7 @@ const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
 export function identityCommand(options: ProgramOptions): Command {
   const identity = new Command('identity').description('Manage the signed identity tokens (JWTs) of hosts.');
   const commands = [setupCommand, showCommand, keysCommand, rotateCommand, withdrawCommand];
-  for (const make of [...commands, exportCommand, verifyCommand, offCommand])
+  for (const make of [...commands, exportCommand, verifyCommand, disableCommand])
     identity.addCommand(make(options));
   return identity;
 }
@@ -201,9 +201,9 @@ function isNoReplacement(key: ManagedKey, withdrawn: ManagedKey): boolean {
   );
 }
 
-function offCommand(options: ProgramOptions): Command {
+function disableCommand(options: ProgramOptions): Command {
   return writeCommand(
-    'off',
+    'disable',
     "Disable identity tokens, and revoke all signing keys. Each host's list of allowed token audiences is kept.",
   ).action((flags: WriteFlags, command: Command) =>
     withClient(command, options, async (session) => {

@@ -41,9 +41,9 @@ export function rangeCommand(options: ProgramOptions): Command {
         return writeRetrying(plan, flags, session);
       }),
     );
-  const set = addGrantOptions(
+  const replace = addGrantOptions(
     writeCommand(
-      'set',
+      'replace',
       'Create an IP range, or replace its /self mapping and access rules. ' +
         'A range applies to clients that have no host, mapping or rules of their own.',
     ),
@@ -51,16 +51,16 @@ export function rangeCommand(options: ProgramOptions): Command {
   const edit = addGrantOptions(
     writeCommand('edit', 'Change individual /self keys or access rules of an IP range, and keep the rest.'),
   );
-  set.addHelpText(
+  replace.addHelpText(
     'after',
     '\nUnlike metadctl network set, this command does not keep what you omit: all other /self keys and access rules of the range are removed. To keep them, use metadctl range edit.',
   );
-  edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range set.');
+  edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range replace.');
   return new Command('range')
     .description(
       'Manage IP ranges, which define what clients can read if they are not registered individually.',
     )
-    .addCommand(writing(set, (_, flags) => newGrant(flags)))
+    .addCommand(writing(replace, (_, flags) => newGrant(flags)))
     .addCommand(listCommand(options))
     .addCommand(showCommand(options))
     .addCommand(writing(edit.option(...REMOVE_RULE), (range, flags) => editGrant(expectGrant(range), flags)))
@@ -107,7 +107,7 @@ function listCommand(options: ProgramOptions): Command {
         }
         listing.end(
           network === undefined
-            ? 'There are no ranges. Add one with metadctl range set RANGE --path KEY=PATH.'
+            ? 'There are no ranges. Add one with metadctl range replace RANGE --path KEY=PATH.'
             : `There are no ranges in the network ${network}. To list the ranges of all networks, omit --network.`,
         );
       }),

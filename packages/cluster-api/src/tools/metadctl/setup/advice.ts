@@ -8,7 +8,8 @@ import { CommandError } from '../framework/command-error.ts';
 type Flags = Readonly<Record<string, string | undefined>>;
 
 const WITH_KEYS = /metadctl (init --add|cluster (?!command)[a-z-]+)/g;
-const WITH_CONNECTION = /metadctl (status|found|backup(?= FILE)|(check|member|gateway) [a-z-]+)/g;
+/** Nodes of earlier releases still advise `metadctl found`. */
+const WITH_CONNECTION = /metadctl (status|found|backup(?= FILE)|(check|member|invitation|gateway) [a-z-]+)/g;
 
 /** Adds `keys` to the commands in a text that use the key directory, and `connection` to the others. */
 export function withFlags(text: string, keys: Flags, connection: Flags = {}): string {

@@ -173,6 +173,6 @@ export function emptyNode(node: RecordedNode): CommandError {
 function noSecondCluster(): CommandError {
   return conflict(
     'a cluster was already bootstrapped with these keys, but no node with its data responds. Check that all nodes are running and that ' +
-      'their disks are mounted. If all data is lost, run metadctl cluster restore. To bootstrap a new, empty cluster instead, run metadctl found',
+      'their disks are mounted. If all data is lost, run metadctl cluster restore. To bootstrap a new, empty cluster instead, run metadctl member bootstrap',
   );
 }

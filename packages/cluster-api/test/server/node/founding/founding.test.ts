@@ -103,7 +103,7 @@ describe('an empty node', () => {
     [
       'a member is missing',
       [seen(2), unreachable(3)],
-      /is waiting for node 3 \(refused\)\. If there never was a cluster.*metadctl found --without 3/,
+      /is waiting for node 3 \(refused\)\. If there never was a cluster.*metadctl member bootstrap --without 3/,
     ],
     [
       'a majority is missing',
@@ -137,7 +137,7 @@ describe('an empty node', () => {
     const probes = new Map([2, 3].map((id) => seen(id, { founding: view({ isAllowed: false }) })));
     expect(empty.decide(probes)).toMatchObject({
       type: 'wait',
-      reason: expect.stringContaining('metadctl found'),
+      reason: expect.stringContaining('metadctl member bootstrap'),
     });
     expect(empty.allow([])).toBeNull();
     expect(empty.decide(probes)).toMatchObject({ type: 'agree', proposal: { cluster: 'new' } });

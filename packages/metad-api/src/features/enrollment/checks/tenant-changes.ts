@@ -58,7 +58,7 @@ export async function reviewTenantChanges(
     if (unknown.length > 0)
       return refuse({
         reason: 'conflict',
-        message: `the network ${quote(network)} cannot pass to another tenant yet, because ${formatList('its running VMs are unknown on the gateways', unknown)}; wait until metadctl gateway list shows them as up. If a hypervisor is shut down, run metadctl gateway off NAME`,
+        message: `the network ${quote(network)} cannot pass to another tenant yet, because ${formatList('its running VMs are unknown on the gateways', unknown)}; wait until metadctl gateway list shows them as up. If a hypervisor is shut down, run metadctl gateway mute NAME`,
       });
     const { records, hosts, vms, hasStranger } = await inTurns(findLeftBehind(change, parts));
     const added = [...records].filter(([name, text]) => stored.get(name) !== text);
