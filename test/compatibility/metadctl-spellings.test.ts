@@ -13,7 +13,9 @@ const program = buildProgram({ print: () => undefined, interruption: () => Abort
 const released = new Set(
   readReleases().flatMap(({ surface }) =>
     Object.entries(surface.commands).flatMap(([path, names]) =>
-      (names.match(/--(?!(help|version)\b)\S+/g) ?? []).map((flag) => `${path.replace('metadctl ', '')} ${flag}`),
+      (names.match(/--(?!(help|version)\b)\S+/g) ?? []).map(
+        (flag) => `${path.replace('metadctl ', '')} ${flag}`,
+      ),
     ),
   ),
 );
@@ -30,7 +32,9 @@ test('every released option is accepted with hyphens and with underscores', asyn
       // Commander reports the first option that it does not know.
       const { code, output } = await metadctl(...words, flag, ...(option?.required ? [] : ['--invented']));
       expect(code, line).toBe(2);
-      expect(output, line).toMatch(option?.required ? /argument missing/ : /unknown option '--invented'|required option/);
+      expect(output, line).toMatch(
+        option?.required ? /argument missing/ : /unknown option '--invented'|required option/,
+      );
     }
   }
 });
@@ -44,7 +48,8 @@ test.each([
   ['identity off', 'identity disable'],
   ['range set', 'range replace'],
 ])('%s is a hidden name of %s', async (earlier, current) => {
-  const helpOf = async (words: readonly string[]) => (await metadctlOk(...words, '--help')).replace(/^Usage:.*/, '');
+  const helpOf = async (words: readonly string[]) =>
+    (await metadctlOk(...words, '--help')).replace(/^Usage:.*/, '');
   const words = earlier.split(' ');
   expect(await helpOf(words)).toBe(await helpOf(current.split(' ')));
   expect(await helpOf(words.slice(0, -1))).not.toMatch(new RegExp(`^ {2}(\\S+\\|)?${words.at(-1)} `, 'm'));

@@ -31,7 +31,9 @@ test('a cluster is founded without a missing machine, which is added later', asy
   for (const id of [1, 2])
     await waits(
       id,
-      id === 1 ? /is waiting for node 3 .*metadctl member bootstrap --without 3/ : /waiting for node 1 to propose/,
+      id === 1
+        ? /is waiting for node 3 .*metadctl member bootstrap --without 3/
+        : /waiting for node 1 to propose/,
     );
   const endpoint = cluster.endpoints(2);
   expect(await metadctlFailure('found', ...endpoint, '--without', '1,3')).toMatch(/needs a majority/);
@@ -85,7 +87,10 @@ test('a node that other machines can reach founds a cluster only on request', as
     cluster.args(id).map((word) => (word === cluster.node(id).addr ? word.replace(/^.*:/, ':') : word));
   const silent = spawnMetad([...exposed(7), '--insecure']);
   const told = spawnMetad([...exposed(8), '--insecure', '--found']);
-  await waits(7, /the data directory is empty.*run metadctl member bootstrap, or start the node with --found/);
+  await waits(
+    7,
+    /the data directory is empty.*run metadctl member bootstrap, or start the node with --found/,
+  );
   expect(await metadctlOk('found', ...cluster.endpoints(7))).toMatch(/with node 7/);
   for (const id of [7, 8]) await waitUntil(() => isReady(id), `node ${id} to be ready`);
   await silent.end('SIGTERM');

@@ -36,8 +36,10 @@ test('completes commands, options and their values', async () => {
 });
 
 test('offers options with hyphens, and understands both spellings', async () => {
-  for (const start of ['--dry', '--dry-', '--dry_']) expect(await offered('put', start)).toEqual(['--dry-run']);
-  for (const flag of ['--token-file', '--token_file']) expect(await offered('get', flag, '')).toEqual([':files']);
+  for (const start of ['--dry', '--dry-', '--dry_'])
+    expect(await offered('put', start)).toEqual(['--dry-run']);
+  for (const flag of ['--token-file', '--token_file'])
+    expect(await offered('get', flag, '')).toEqual([':files']);
 });
 
 test('offers only the current name of a command', async () => {

@@ -1,7 +1,6 @@
 // The earlier names of renamed commands, and the commands of metadctl 0.1.0, which use the cluster port. They are hidden
 // from the help, and stay for existing scripts.
 
-import { withHyphens } from './framework/option-spelling.ts';
 import type { IncomingMessage } from 'node:http';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
@@ -29,6 +28,7 @@ import type { BackupSource } from './backups/take-backup.ts';
 import { CommandError, EXIT } from './framework/command-error.ts';
 import { ContextFile } from './framework/context-file.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
+import { withHyphens } from './framework/option-spelling.ts';
 import { formatTable } from './framework/output.ts';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
@@ -57,7 +57,8 @@ type Print = ProgramOptions['print'];
 
 /** Adds the names that commands had up to release 0.9.0. `program` may have only some of its commands. */
 export function addEarlierNames(program: Command, options: ProgramOptions): void {
-  const find = (parent: Command | undefined, name: string) => parent?.commands.find((one) => one.name() === name);
+  const find = (parent: Command | undefined, name: string) =>
+    parent?.commands.find((one) => one.name() === name);
   find(find(program, 'gateway'), 'mute')?.alias('off');
   find(find(program, 'gateway'), 'unmute')?.alias('on');
   find(find(program, 'identity'), 'disable')?.alias('off');

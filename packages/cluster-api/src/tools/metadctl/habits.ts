@@ -156,7 +156,11 @@ export function splitLeadingOptions(args: readonly string[]): [readonly string[]
 }
 
 /** Returns the command that the first words select, and the number of those words. */
-export function findCommand(parent: Command, args: readonly string[], depth = 0): { command: Command; depth: number } {
+export function findCommand(
+  parent: Command,
+  args: readonly string[],
+  depth = 0,
+): { command: Command; depth: number } {
   const word = args[depth] ?? '';
   const child = parent.commands.find((one) => one.name() === word || one.aliases().includes(word));
   return child === undefined ? { command: parent, depth } : findCommand(child, args, depth + 1);
@@ -203,7 +207,9 @@ export function withOwnNames(args: readonly string[]): readonly string[] {
 /** Replaces the verb in `host rm` and its like, unless the group has a command of that name. */
 export function withOwnVerb(program: Command, args: readonly string[]): readonly string[] {
   const [name, verb = ''] = args;
-  const known = program.commands.find((group) => group.name() === name)?.commands.flatMap((one) => [one.name(), ...one.aliases()]);
+  const known = program.commands
+    .find((group) => group.name() === name)
+    ?.commands.flatMap((one) => [one.name(), ...one.aliases()]);
   if (known === undefined || known.length === 0 || known.includes(verb)) return args;
   if (verb === 'help') return [...helpTopic(args.toSpliced(1, 1)), '--help'];
   const own = VERBS.get(verb);

@@ -98,10 +98,7 @@ export function listInvitationsCommand(options: ProgramOptions): Command {
 }
 
 export function revokeInvitationCommand(options: ProgramOptions): Command {
-  return manageCommand(
-    'revoke',
-    'Revoke an invitation. Learners that already joined with it remain members.',
-  )
+  return manageCommand('revoke', 'Revoke an invitation. Learners that already joined with it remain members.')
     .argument('<invitation>', 'ID of the invitation, as shown by metadctl invitation list', checkId)
     .action((id: string, _: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {

@@ -1,5 +1,4 @@
 import { tmpdir } from 'node:os';
-import { withHyphens } from '../framework/option-spelling.ts';
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -18,6 +17,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { describeSplit, findSplit } from '../framework/same-cluster-check.ts';
 import { encrypterFor } from './age-encryption.ts';
 import { dataDirectorySource, stateFileSource } from './backup-of-state.ts';
@@ -144,7 +144,10 @@ async function backUpTo(
   const sourceFlags = ['from_state', 'from_data_dir', 'from_survivors'] as const;
   const [offlineFlag, otherFlag] = sourceFlags.filter((name) => flags[name] !== undefined);
   if (otherFlag !== undefined)
-    throw new CommandError(withHyphens(`pass either --${offlineFlag} or --${otherFlag}, not both`), EXIT.usage);
+    throw new CommandError(
+      withHyphens(`pass either --${offlineFlag} or --${otherFlag}, not both`),
+      EXIT.usage,
+    );
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');

@@ -30,7 +30,8 @@ export async function complete(program: Command, words: readonly string[]): Prom
       );
     }
     const help = command.createHelp();
-    if (current.startsWith('-')) return help.visibleOptions(command).flatMap(({ long }) => (long ? withHyphens(long) : []));
+    if (current.startsWith('-'))
+      return help.visibleOptions(command).flatMap(({ long }) => (long ? withHyphens(long) : []));
     if (command.commands.length > 0) return help.visibleCommands(command).map((one) => one.name());
     const { registeredArguments: expected } = command;
     const argument = expected[operands] ?? expected.findLast(({ variadic }) => variadic);
@@ -143,6 +144,9 @@ async function readFromCluster(
     .action(async (_: unknown, command: Command) => {
       found = await withClient(command, { print: () => undefined, interruption: () => signal }, read);
     })
-    .parseAsync(earlier.map((word) => asDeclared(parser, word)), { from: 'user' });
+    .parseAsync(
+      earlier.map((word) => asDeclared(parser, word)),
+      { from: 'user' },
+    );
   return found;
 }

@@ -1,5 +1,4 @@
 import { byKind, MAX_HOST_ADDRESSES, MERGE_LEVEL, networkNameOf } from '@metad/kv-store/internal';
-import { withHyphens } from '../framework/option-spelling.ts';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
@@ -13,6 +12,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { expectFeatures, needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 import type { WriteFlags } from '../framework/write.ts';
 import { readOwner } from './find-host.ts';
 import { addGrantOptions, hasLayers } from './grant-flags.ts';

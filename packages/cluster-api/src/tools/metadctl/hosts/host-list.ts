@@ -1,5 +1,4 @@
 import { canonicalPath } from '@metad/kv-store';
-import { withHyphens } from '../framework/option-spelling.ts';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
 import { guestNameOf, REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
@@ -20,6 +19,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { readMappings } from './find-host.ts';
 import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
 import { documentsOf } from './host-show.ts';

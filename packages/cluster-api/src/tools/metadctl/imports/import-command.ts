@@ -73,7 +73,7 @@ function serverCommand(name: string, description: string): Command {
       '--source_cert <path>',
       'PEM file with a TLS client certificate for the server that you import from',
     )
-    .option('--source_key <path>', 'PEM file with the private key for --source_cert');
+    .option('--source_key <path>', 'PEM file with the private key for --source-cert');
 }
 
 function parseUrl(text: string): URL {

@@ -1,6 +1,6 @@
 import { shellWord } from '../../shared/text.ts';
-import { withHyphens } from '../framework/option-spelling.ts';
 import { CommandError } from '../framework/command-error.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 
 // Advice must run as it is printed, and on the same cluster. Nodes and planners write it without knowing the operator's flags,
 // so these are added on the way out.
