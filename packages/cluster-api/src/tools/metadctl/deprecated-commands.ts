@@ -1,4 +1,5 @@
-// The commands of metadctl 0.1.0, which use the cluster port. They are hidden from the help, and stay for existing scripts.
+// The earlier names of renamed commands, and the commands of metadctl 0.1.0, which use the cluster port. They are hidden
+// from the help, and stay for existing scripts.
 
 import type { IncomingMessage } from 'node:http';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -19,12 +20,15 @@ import {
   type WaysToConnect,
 } from '../../server/for-tools.ts';
 import { formatBytes } from '../shared/text.ts';
+import { bootstrapCommand } from './admin/bootstrap.ts';
+import { listInvitationsCommand, revokeInvitationCommand } from './admin/invitations.ts';
 import { isDirectory, isUrl } from './backup-targets/backup-target.ts';
 import { backUp } from './backups/backup-to-file.ts';
 import type { BackupSource } from './backups/take-backup.ts';
 import { CommandError, EXIT } from './framework/command-error.ts';
 import { ContextFile } from './framework/context-file.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
+import { withHyphens } from './framework/option-spelling.ts';
 import { formatTable } from './framework/output.ts';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
@@ -43,13 +47,28 @@ interface Endpoint {
 
 /** A port of a node, with the credentials to use there. */
 interface Port extends Endpoint {
-  /** The cluster token, if `--token_file` is given. */
+  /** The cluster token, if `--token-file` is given. */
   readonly token: string | null;
   readonly insecure: boolean;
   readonly signal: AbortSignal;
 }
 
 type Print = ProgramOptions['print'];
+
+/** Adds the names that commands had up to release 0.9.0. `program` may have only some of its commands. */
+export function addEarlierNames(program: Command, options: ProgramOptions): void {
+  const find = (parent: Command | undefined, name: string) =>
+    parent?.commands.find((one) => one.name() === name);
+  find(find(program, 'gateway'), 'mute')?.alias('off');
+  find(find(program, 'gateway'), 'unmute')?.alias('on');
+  find(find(program, 'identity'), 'disable')?.alias('off');
+  find(find(program, 'range'), 'replace')?.alias('set');
+  // These commands have moved to another group, which an alias cannot express.
+  program.addCommand(bootstrapCommand(options).name('found'), { hidden: true });
+  find(program, 'member')
+    ?.addCommand(listInvitationsCommand(options).name('invitations'), { hidden: true })
+    .addCommand(revokeInvitationCommand(options), { hidden: true });
+}
 
 /** Adds the hidden command `snapshot`, and the hidden flag `--endpoint` of `status` and `backup`. */
 export function addDeprecatedCommands(program: Command, { print, interruption }: ProgramOptions): void {
@@ -93,7 +112,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   if (from('cli').includes('endpoint')) {
     if (newerFlag === undefined) return true;
     throw new CommandError(
-      `--${newerFlag} does not work with --endpoint, the older flag for the cluster port; specify the manage port with --endpoints`,
+      `${withHyphens(`--${newerFlag}`)} does not work with --endpoint, the older flag for the cluster port; specify the manage port with --endpoints`,
       EXIT.usage,
     );
   }
@@ -120,7 +139,7 @@ function portOf(command: Command, signal: AbortSignal): Port {
   const isGiven = (name: string) => command.getOptionValueSource(name) === 'cli';
   const { endpoint, token_file } = command.opts<{ endpoint: Endpoint; token_file: string }>();
   const tokens = isGiven('token_file') ? readTokenFile(token_file) : [];
-  if (typeof tokens === 'string') throw new CommandError(`--token_file: ${tokens}`);
+  if (typeof tokens === 'string') throw new CommandError(`--token-file: ${tokens}`);
   return { ...endpoint, token: tokens[0] ?? null, insecure: isGiven('insecure'), signal };
 }
 
@@ -176,7 +195,7 @@ async function ask(port: Port, request: PortRequest): Promise<IncomingMessage> {
   const reason = String(answer.headers['x-metad-error'] ?? text)
     .replace(/\p{Cc}+/gu, ' ')
     .trim();
-  const advice = answer.statusCode === 401 ? ' (--token_file)' : '';
+  const advice = answer.statusCode === 401 ? ' (--token-file)' : '';
   throw new CommandError(`${originOf(port)} answers ${answer.statusCode}: ${reason}${advice}`);
 }
 

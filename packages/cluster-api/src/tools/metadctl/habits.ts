@@ -1,5 +1,8 @@
 import type { Command } from 'commander';
 import { CommandError, EXIT } from './framework/command-error.ts';
+import { confirm, hasTerminal } from './framework/confirm.ts';
+import type { ProgramOptions } from './framework/manage-command.ts';
+import { withHyphens } from './framework/option-spelling.ts';
 
 // What users of etcdctl, kubectl, consul and git type from habit. A command that means the same here is an alias. One that
 // differs, in its arguments or in what it destroys, gets a hint instead. The help shows neither, so each thing has one name.
@@ -23,6 +26,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   tokens: 'token',
   contexts: 'context',
   gateways: 'gateway',
+  invitations: 'invitation',
 };
 
 const NEW_CLUSTER = 'to create a cluster, run metadctl init ADDRESS...';
@@ -31,7 +35,8 @@ const SHRINK = 'to give free space back to the disk, run metadctl member shrink'
 const SET_NETWORK =
   'a network exists as soon as you use its name; to give it settings, run metadctl network set NAME';
 const SET_PROFILE = 'to create a profile or to change one, run metadctl profile set NAME';
-const SET_RANGE = 'to create a range or to replace one, run metadctl range set RANGE';
+const SET_RANGE = 'to create a range or to replace one, run metadctl range replace RANGE';
+const INVITE = 'to create an invitation, run metadctl member invite';
 const LIST_BACKUPS = 'to list the backups in a folder or a bucket, run metadctl backups PLACE';
 const TAKE_BACKUP = 'to save a backup, run metadctl backup FILE';
 const CHECK_BACKUP = 'to check a backup, run metadctl verify FILE';
@@ -57,7 +62,7 @@ const BACKUP_HINTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 const HINTS: Readonly<Record<string, string>> = {
-  bootstrap: `${NEW_CLUSTER}; if its nodes are already running and waiting for bootstrap, run metadctl found`,
+  bootstrap: `${NEW_CLUSTER}; if its nodes are already running and waiting for bootstrap, run metadctl member bootstrap`,
   'cluster init': NEW_CLUSTER,
   'cluster create': NEW_CLUSTER,
   install: 'to make this machine a node, run metadctl setup',
@@ -74,6 +79,8 @@ const HINTS: Readonly<Record<string, string>> = {
   rule: GRANTS,
   upgrade: 'to upgrade the nodes, run metadctl cluster upgrade --package FILE',
   'token delete': 'to revoke all tokens of a credential, run metadctl token revoke NAME',
+  'invitation add': INVITE,
+  'invitation create': INVITE,
   'network add': SET_NETWORK,
   'network create': SET_NETWORK,
   'profile add': SET_PROFILE,
@@ -108,14 +115,13 @@ const HINTS: Readonly<Record<string, string>> = {
 const WHOLE_BRANCH = 'in get, delete and watch, a path always includes all that is below it';
 const OUTPUT = 'to choose the form of the output, pass -o json, yaml or value';
 
-/** By the option, with underscores. */
 const OPTION_HINTS: ReadonlyMap<string, string> = new Map([
   ['--prefix', WHOLE_BRANCH],
   ['--recursive', WHOLE_BRANCH],
-  ['--keys_only', 'to see only the names, run metadctl list PATH'],
+  ['--keys-only', 'to see only the names, run metadctl list PATH'],
   ['--rev', 'to see earlier values, run metadctl history PATH'],
-  ['--print_value_only', OUTPUT],
-  ['--write_out', OUTPUT],
+  ['--print-value-only', OUTPUT],
+  ['--write-out', OUTPUT],
   ['-w', OUTPUT],
   ['--cacert', 'to specify the CA certificate, pass --ca FILE'],
   ['-f', 'pass the file as an argument, as in metadctl apply FILE'],
@@ -149,27 +155,33 @@ export function splitLeadingOptions(args: readonly string[]): [readonly string[]
   }
 }
 
+/** Returns the command that the first words select, and the number of those words. */
+export function findCommand(
+  parent: Command,
+  args: readonly string[],
+  depth = 0,
+): { command: Command; depth: number } {
+  const word = args[depth] ?? '';
+  const child = parent.commands.find((one) => one.name() === word || one.aliases().includes(word));
+  return child === undefined ? { command: parent, depth } : findCommand(child, args, depth + 1);
+}
+
 /** Puts options directly behind the command. At the end of the line, they could become the value of another option. */
 export function withOptions(
   program: Command,
   args: readonly string[],
   options: readonly string[],
 ): readonly string[] {
-  let depth = 0;
-  for (let command: Command | undefined = program; ; depth++) {
-    const word = args[depth] ?? '';
-    command = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
-    if (command === undefined) break;
-  }
+  const { depth } = findCommand(program, args);
   // Without a command nothing runs, and the error should be about that.
   return depth === 0 ? args : args.toSpliced(depth, 0, ...options);
 }
 
-/** Replaces commander's guess for an unknown option with the hint, if there is one. */
+/** Replaces commander's guess for an unknown option with the hint, if there is one, or spells the guess with hyphens. */
 export function withOptionHint(error: string): string {
   const [start, name = ''] = /^error: unknown option '([^'=]+)[^']*'/.exec(error) ?? [];
-  const hint = OPTION_HINTS.get(name);
-  return hint === undefined ? error : `${start}; ${hint}\n`;
+  const hint = OPTION_HINTS.get(withHyphens(name));
+  return hint === undefined ? error.replace(/\(Did you mean .*/, withHyphens) : `${start}; ${hint}\n`;
 }
 
 /** Replaces an alias at the start of a command line. Throws a CommandError with the hint for a command that has one. */
@@ -195,7 +207,9 @@ export function withOwnNames(args: readonly string[]): readonly string[] {
 /** Replaces the verb in `host rm` and its like, unless the group has a command of that name. */
 export function withOwnVerb(program: Command, args: readonly string[]): readonly string[] {
   const [name, verb = ''] = args;
-  const known = program.commands.find((group) => group.name() === name)?.commands.map((one) => one.name());
+  const known = program.commands
+    .find((group) => group.name() === name)
+    ?.commands.flatMap((one) => [one.name(), ...one.aliases()]);
   if (known === undefined || known.length === 0 || known.includes(verb)) return args;
   if (verb === 'help') return [...helpTopic(args.toSpliced(1, 1)), '--help'];
   const own = VERBS.get(verb);
@@ -208,9 +222,12 @@ function helpTopic(words: readonly string[]): readonly string[] {
   return end === -1 ? words : words.slice(0, end);
 }
 
-/** Lets `backup list` and its like say what they do. They still do it, because a script may use such a name. */
-export function warnOfBackupVerbs(program: Command): void {
-  program.hook('preAction', (_, command) => {
+/**
+ * Lets `backup list` and its like say what they do, and asks on a terminal before such a file is written. Without a
+ * terminal they still do it, because a script may use such a name.
+ */
+export function warnOfBackupVerbs(program: Command, { interruption }: ProgramOptions): void {
+  program.hook('preAction', async (_, command) => {
     const [name, [word = '']] = [command.name(), command.args];
     const hint = BACKUP_HINTS.get(word);
     if (hint === undefined || (name !== 'backup' && name !== 'backups')) return;
@@ -218,5 +235,6 @@ export function warnOfBackupVerbs(program: Command): void {
     process.stderr.write(
       `metadctl: warning: ${name} has no subcommand "${word}", so this ${effect} ./${word}; ${hint}\n`,
     );
+    if (name === 'backup' && hasTerminal()) await confirm(`Write a backup to ./${word}?`, interruption());
   });
 }

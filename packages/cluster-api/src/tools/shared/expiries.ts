@@ -20,14 +20,14 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
   }),
   invitation: ({ name, when }) => ({
     fault: `the invitation ${name} ${when}; after that no learner can use it to join or rejoin the cluster`,
-    remedy: `give the learners that use it a new invitation from metadctl member invite, then run metadctl member revoke ${name}`,
+    remedy: `give the learners that use it a new invitation from metadctl member invite, then run metadctl invitation revoke ${name}`,
   }),
   credential: ({ name, when }) => {
     const gateway = /^gateway (.+)/.exec(name)?.[1];
     if (gateway !== undefined)
       return {
         fault: `the key of the gateway ${gateway} ${when}; after that its VMs get no metadata`,
-        remedy: `install a new configuration file from metadctl gateway add ${gateway}, with the same --network and --managed_bridges as before. If the gateway is no longer needed, run metadctl gateway remove ${gateway}`,
+        remedy: `install a new configuration file from metadctl gateway add ${gateway}, with the same --network and --managed-bridges as before. If the gateway is no longer needed, run metadctl gateway remove ${gateway}`,
       };
     return {
       fault: `the credential ${name} ${when}`,

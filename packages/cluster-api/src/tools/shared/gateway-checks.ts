@@ -29,7 +29,7 @@ const PROBLEMS: Readonly<
   silent: {
     label: 'silent',
     remedy: (name) =>
-      `run metad-gateway status on its hypervisor. Check that the gateway is running, that it can reach a node, and that its key was not lost in a restore of the cluster. If the gateway is off on purpose, run metadctl gateway off ${name}`,
+      `run metad-gateway status on its hypervisor. Check that the gateway is running, that it can reach a node, and that its key was not lost in a restore of the cluster. If the gateway is off on purpose, run metadctl gateway mute ${name}`,
   },
   unguarded: {
     label: 'no guard',
@@ -39,7 +39,7 @@ const PROBLEMS: Readonly<
   key: {
     label: 'invalid key',
     remedy: (name) =>
-      `create a new configuration file with metadctl gateway add ${name}, using the same --network and --managed_bridges as before, and install the file on the gateway's hypervisor. If the hypervisor is no longer used, stop metad-gateway there`,
+      `create a new configuration file with metadctl gateway add ${name}, using the same --network and --managed-bridges as before, and install the file on the gateway's hypervisor. If the hypervisor is no longer used, stop metad-gateway there`,
   },
   connection: {
     label: 'no new connection',

@@ -74,7 +74,10 @@ export class OwnIdentity {
     if (cluster === null) void this.#loop?.run();
   }
 
-  /** Implements `metadctl found`: allows a new cluster without these members. Returns null, or why that is not possible. */
+  /**
+   * Implements `metadctl member bootstrap`: allows a new cluster without these members. Returns null, or why that is
+   * not possible.
+   */
   allowFounding(without: readonly NodeId[]): string | null {
     if (this.#identity.cluster !== null) return 'this node already belongs to a cluster';
     if (this.#loop instanceof FoundingLoop) return this.#loop.allow(without);

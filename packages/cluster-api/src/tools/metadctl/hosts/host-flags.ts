@@ -12,6 +12,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { expectFeatures, needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 import type { WriteFlags } from '../framework/write.ts';
 import { readOwner } from './find-host.ts';
 import { addGrantOptions, hasLayers } from './grant-flags.ts';
@@ -190,13 +191,13 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressG
     'remove_file',
     'take_over',
   ].find((one) => Reflect.get(flags, one) !== undefined);
-  if (isLegacyCluster && flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if (isLegacyCluster && flag !== undefined) throw needsUpgrade(withHyphens(`--${flag}`));
   if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');
   if (name !== null || unusable === undefined) return;
   const address = addressGrants[0]?.address;
   throw new CommandError(
-    `--${unusable}: ${address} belongs to no host; create one with metadctl host add NAME ${address} --take-over`,
+    `${withHyphens(`--${unusable}`)}: ${address} belongs to no host; create one with metadctl host add NAME ${address} --take-over`,
     EXIT.usage,
   );
 }

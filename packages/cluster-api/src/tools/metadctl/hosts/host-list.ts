@@ -19,6 +19,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
+import { withHyphens } from '../framework/option-spelling.ts';
 import { readMappings } from './find-host.ts';
 import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
 import { documentsOf } from './host-show.ts';
@@ -295,7 +296,7 @@ async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): P
   const flag = (['search', 'instance_id', 'limit', 'cursor'] as const).find(
     (one) => flags[one] !== undefined,
   );
-  if (flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if (flag !== undefined) throw needsUpgrade(withHyphens(`--${flag}`));
   if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
   const mappings = await readMappings(session);
   const { rules } = await session.client.rules.get({ signal: session.signal });
