@@ -185,7 +185,8 @@ export class EventStream implements Timed {
    * last event, because a wait may end without a visible change.
    */
   async #sendState(sink: EventSink): Promise<Version | null> {
-    const answer = await this.#request.read();
+    const read = this.#request.read();
+    const answer = read instanceof Promise ? await read : read;
     if (answer.status !== 200 && answer.status !== 404) {
       this.stop();
       return null;
@@ -204,10 +205,10 @@ export class EventStream implements Timed {
     this.#lastDigest = event?.digest ?? null;
     this.#lastId = answer.version;
     const frame = copy === null ? (event?.frame ?? []) : patchStreamEvent(answer, answer.version, copy);
-    const [only] = frame;
+    const only = frame.length === 1 ? frame[0] : undefined;
     try {
       // Most events are small, and the promises of `#writeEvent` would cost more than writing them.
-      if (only !== undefined && frame.length === 1) this.#write(sink, only);
+      if (only !== undefined) this.#write(sink, only);
       else await this.#writeEvent(sink, frame);
     } finally {
       release();

@@ -5,7 +5,14 @@ import { withEarlierLeaves } from '../view/earlier-data.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { Layers } from '../view/layers.ts';
 import { type LeafPages, LeafReader, type ReadLimits } from '../view/leaf-reader.ts';
-import { belowSelf, findMapped, type MappedSource, relativeTo, SELF } from '../view/mapping.ts';
+import {
+  belowSelf,
+  findMapped,
+  type MappedPath,
+  type MappedSource,
+  relativeTo,
+  SELF,
+} from '../view/mapping.ts';
 import { readableLeaves } from '../view/readable-leaves.ts';
 import type { DataChanges } from '../wait/entitlement-comparison.ts';
 import { layerPositionsOf } from '../wait/shadowed-changes.ts';
@@ -63,8 +70,7 @@ export class Difference {
     entitlement: Entitlement,
     path: string,
   ): Steps<{ readonly fault: 'too_large' | 'not_branch' | null }> {
-    const { mayHaveChanged } = this.#comparison;
-    for (const part of partsOf(entitlement, path).filter(({ targets }) => mayHaveChanged(targets))) {
+    for (const part of changedPartsOf(entitlement, path, this.#comparison.mayHaveChanged)) {
       const existed = this.#changedLeaves(part);
       if (existed.size > 0 && !this.#isOverLimit) yield* this.#compare(part, existed);
       if (this.#isOverLimit || this.#reader.isOverLimit) return { fault: 'too_large' };
@@ -103,7 +109,7 @@ export class Difference {
   *#compareLeaves(part: Part, existed: ReadonlyMap<string, boolean>): Steps<string[]> {
     const removed: string[] = [];
     for (const [leaf, didExist] of existed) {
-      const [first] = this.#comparison.pages.leavesPage('data', leaf, { after: null, limit: 1 });
+      const first = this.#comparison.pages.leavesPage('data', leaf, { after: null, limit: 1 })[0];
       const path = relativeTo(leaf, part.targets[0] ?? ROOT);
       if (first?.[0] === leaf) this.#set(part, path, first[1]);
       else if (didExist) removed.push(path);
@@ -192,13 +198,22 @@ function pathInDocument({ at, below }: Part, path: string): string {
 }
 
 /** The groups of a mapping are shown even if they are empty, so only the parts of a document can change. */
-function partsOf({ mapping }: Entitlement, path: string): readonly Part[] {
+function changedPartsOf(
+  { mapping }: Entitlement,
+  path: string,
+  mayHaveChanged: Comparison['mayHaveChanged'],
+): readonly Part[] {
   const isRoot = path === ROOT;
-  if (!isRoot && !isAtOrBelow(path, SELF)) return [{ targets: [path], below: ROOT, at: ROOT }];
-  const mapped = findMapped(mapping, isRoot ? ROOT : belowSelf(path));
-  if (mapped.type === 'key') return [{ targets: mapped.targets, below: mapped.below, at: ROOT }];
-  const keys = mapped.type === 'group' ? mapped.keys : [];
-  const parts = keys.map(({ key, targets }) => ({ targets, below: ROOT, at: isRoot ? SELF + key : key }));
-  const data = { targets: [ROOT], below: ROOT, at: ROOT, root: { hidesSelf: mapping !== null } };
-  return isRoot ? [...parts, data] : parts;
+  const mapped: MappedPath =
+    isRoot || isAtOrBelow(path, SELF)
+      ? findMapped(mapping, isRoot ? ROOT : belowSelf(path))
+      : { type: 'key', targets: [path], below: ROOT };
+  if (mapped.type === 'key')
+    return mayHaveChanged(mapped.targets) ? [{ targets: mapped.targets, below: mapped.below, at: ROOT }] : [];
+  const parts: Part[] = [];
+  for (const { key, targets } of mapped.type === 'group' ? mapped.keys : [])
+    if (mayHaveChanged(targets)) parts.push({ targets, below: ROOT, at: isRoot ? SELF + key : key });
+  if (isRoot && mayHaveChanged([ROOT]))
+    parts.push({ targets: [ROOT], below: ROOT, at: ROOT, root: { hidesSelf: mapping !== null } });
+  return parts;
 }

@@ -27,7 +27,8 @@ export function contentOf({ status, contentType, body }: Answer): 'patch' | 'bra
  * keep the last one, the cursor. Gateways look for an id that is a plain version.
  */
 export function patchStreamEvent(answer: Answer, version: Version, copy: ClientCopy): (string | Buffer)[] {
-  const [base, content] = [copy.cursor, contentOf(answer)];
+  const base = copy.cursor;
+  const content = contentOf(answer);
   const ids = `id: ${version}\nid: ${copy.advance(version, content)}`;
   if (answer.status !== 200) return [`event: missing\n${ids}\ndata: null\n\n`];
   const isPatch = content === 'patch';

@@ -105,10 +105,8 @@ export class PatchReader {
     const known =
       shared && entitlements.known(client, { version: shared.version, changesKnownTo: shared.version });
     if (shared && known) {
-      const [job, pages] = [
-        { query, client, base, since, entitlement: known },
-        new SharedPages(shared, null),
-      ];
+      const job = { query, client, base, since, entitlement: known };
+      const pages = new SharedPages(shared, null);
       const outcome = this.#build(job, pages);
       if (!pages.isIncomplete) return this.#finish(job, outcome);
     }

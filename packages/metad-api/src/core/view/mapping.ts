@@ -57,7 +57,7 @@ export interface MappedSource {
 }
 
 /** What a path below `/self` refers to. A group holds several keys; the whole mapping is a group, too. */
-type MappedPath =
+export type MappedPath =
   | ({ readonly type: 'key' } & MappedSource)
   | { readonly type: 'group'; readonly keys: readonly MappedKey[] }
   | { readonly type: 'unmapped' };
@@ -65,6 +65,7 @@ type MappedPath =
 /** Looks up a path in a mapping. `below` is canonical and relative to `/self`. */
 export function findMapped(mapping: Mapping | null, below: string): MappedPath {
   if (mapping === null) return { type: 'unmapped' };
+  if (below === ROOT) return { type: 'group', keys: mapping };
   const keys: MappedKey[] = [];
   for (const { key, targets } of mapping) {
     if (isAtOrBelow(below, key)) {
@@ -72,9 +73,7 @@ export function findMapped(mapping: Mapping | null, below: string): MappedPath {
       if (targets.length > 1) return { type: 'key', targets, below: rest };
       return { type: 'key', targets: targets.map((target) => joinPath(target, rest)), below: ROOT };
     }
-    if (isAtOrBelow(key, below)) {
-      keys.push({ key: below === ROOT ? key : key.slice(below.length), targets });
-    }
+    if (isAtOrBelow(key, below)) keys.push({ key: key.slice(below.length), targets });
   }
   return keys.length > 0 ? { type: 'group', keys } : { type: 'unmapped' };
 }

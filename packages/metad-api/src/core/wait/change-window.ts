@@ -166,7 +166,8 @@ export class LatestChanges {
 
   /** Whether data at or below one of these paths changed after `since`. */
   concernsPaths(paths: readonly string[], since: Version): boolean {
-    return paths.some((path) => (this.#below.get(path) ?? 0) > since);
+    for (const path of paths) if ((this.#below.get(path) ?? 0) > since) return true;
+    return false;
   }
 
   /** Whether the rules, the mapping or the host of `client` changed after `since`. */

@@ -53,7 +53,7 @@ describe('the winning rule', () => {
   });
 
   test('is the same for one path as in a walk of the tree, with profiles and names that begin alike', () => {
-    const pathsOf = (...names) =>
+    const pathsOf = (...names: string[]) =>
       fc.array(fc.constantFrom(...names), { maxLength: 4 }).map((segments) => `/${segments.join('/')}`);
     const anyPath = pathsOf('a', 'ab', 'b', '*');
     const rules = fc.array(fc.record({ path: anyPath, mode: fc.constantFrom(0, 1) }), { maxLength: 8 });
