@@ -52,7 +52,10 @@ export class JoinLoop {
   }
 
   async run(): Promise<void> {
-    const { members, logger, isMember, signal } = this.#options;
+    const { addr, logger, isMember, signal } = this.#options;
+    // All nodes may be given the same list, but a node cannot add itself.
+    const others = this.#options.members.filter((member) => member !== addr);
+    const members = others.length > 0 ? others : [addr];
     const logged = new Map<string, string>();
     for (let attempt = 0; !signal.aborted && !isMember(); attempt += 1) {
       const member = members[attempt % members.length] ?? '';

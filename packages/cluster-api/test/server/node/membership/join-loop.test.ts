@@ -105,12 +105,12 @@ function headersOf({ headers }: IncomingMessage): [string, string][] {
   return Object.entries(headers).map(([name, value]) => [name, String(value)]);
 }
 
-function join(address: string) {
+function join(...members: string[]) {
   const lines: string[] = [];
   const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
   const stopping = new AbortController();
   const loop = new JoinLoop({
-    members: [address],
+    members,
     node: nodeId(4),
     addr: '127.0.0.1:21004',
     token: new ClusterToken([TOKEN]),
@@ -125,7 +125,7 @@ function join(address: string) {
 }
 
 describe('--join', () => {
-  test('asks a member to add this node', async () => {
+  test('asks a member to add this node, and skips its own address', async () => {
     const { app, calls } = member(TOKEN);
     const { address } = await listener((request, response) => {
       void Promise.resolve(app.request('/join', { method: 'POST', headers: headersOf(request) })).then(
@@ -133,9 +133,10 @@ describe('--join', () => {
           response.writeHead(answer.status, Object.fromEntries(answer.headers)).end(await answer.text()),
       );
     });
-    const lines = join(address);
+    const lines = join('127.0.0.1:21004', address);
     await vi.waitFor(() => expect(lines.join('')).toContain('added as a learner'), MAX_EXCESS_FACTOR);
     expect(calls).toEqual([ADDED]);
+    expect(lines.join('')).not.toContain('has not been added');
   });
 
   test('never sends the token, and ignores an answer that is not signed with it', async () => {
