@@ -31,7 +31,7 @@ export function statusCommand(options: ProgramOptions): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
     .option(
       '--wait',
-      'Wait until all members are reachable and have caught up with the leader. ' +
+      'Wait, without a time limit, until all members are reachable and have caught up with the leader. ' +
         'The command does not wait for disconnected invited learners (read-only nodes that have joined with an invitation)',
     )
     .option('--watch', 'Show the status again whenever it changes, until you press Ctrl+C')

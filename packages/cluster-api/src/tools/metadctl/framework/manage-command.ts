@@ -258,7 +258,7 @@ export function connectionOf(flags: ConnectionFlags): ConstructorParameters<type
   );
   if (token !== null && unencryptedEndpoint !== undefined && flags.insecure !== true)
     throw new CommandError(
-      `${unencryptedEndpoint.origin}: the token would be sent unencrypted; use https://, or --insecure`,
+      `${unencryptedEndpoint.origin}: the token would be sent unencrypted; use https://${flags.ca === undefined ? ', or --insecure' : ' in --endpoints'}`,
       EXIT.usage,
     );
   if ((flags.cert === undefined) !== (flags.key === undefined))
