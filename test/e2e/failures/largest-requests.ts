@@ -38,7 +38,7 @@ const address = (n: number, i: number): string =>
 const byAddress = (n: number, count: number, value: unknown): object =>
   Object.fromEntries(times(count, (i) => [address(n, i), value]));
 
-/** Each kind returns requests that are sent at once. `n` is unique, and `version` is a recent version. */
+/** Each kind returns requests that are sent at once. `n` is unique, and `version` is a recent write that may be undone. */
 export const LARGEST_REQUESTS: Readonly<Record<string, (n: number, version: number) => LargeRequest[]>> = {
   merges: (n) => times(2, (i) => put(`/v1/data/merged/${n}/${i}`, values(100_000))),
   replacement: (n) => [post(`/v1/data${LARGE_BRANCH}`, values(100_000, `v${n}`))],

@@ -36,19 +36,25 @@ beforeAll(async () => {
 
 let keys = 0;
 
-/** Repeats a request for as long as the node asks for that, or does not know the outcome. Returns the refusals. */
-async function complete(id: number, request: LargeRequest): Promise<Reply[]> {
+/** Repeats a request for as long as the node asks for that, or does not know the outcome. */
+async function complete(id: number, request: LargeRequest): Promise<{ reply: Reply; refusals: Reply[] }> {
   const headers = { ...request.headers, 'Idempotency-Key': `flood-${++keys}` };
   const refusals: Reply[] = [];
   for (;;) {
     const reply = await sendLarge(cluster.node(id).ports, { ...request, headers });
-    if (reply.status === 200 || request.mayGet?.includes(reply.status)) return refusals;
+    if (reply.status === 200 || request.mayGet?.includes(reply.status)) return { reply, refusals };
     expect([429, 503, 504], `${request.path}: ${reply.text}`).toContain(reply.status);
     if (reply.status === 504) continue;
     refusals.push(reply);
     expect(reply.headers['retry-after']).toBe('1');
     await sleep(1000);
   }
+}
+
+/** Returns the version of a new write. The latest version will not do: an undo would revert one of the small writes. */
+async function writeRecent(id: number, n: number): Promise<number> {
+  const { reply } = await complete(id, put(`/v1/data/recent/${n}`, values(1000)));
+  return Number(reply.headers['x-metad-version']);
 }
 
 /** Probes like Kubernetes until `signal` is aborted. Returns the lowest number of ready pods. */
@@ -117,9 +123,9 @@ test(
       // One node gets most of the writes, which tests its memory. Its limit does not cover the writes of the other nodes.
       const writes = times(count, (i) => complete(i < 4 ? 2 + (i % 2) : 1, put(`/v1/data/flood/${i}`, body)));
       const importing = metadctlProcess({}, 'import', 'consul', file, '--yes', ...cluster.endpoints(1));
-      const [imported, refusals] = await Promise.all([importing, Promise.all(writes)]);
+      const [imported, outcomes] = await Promise.all([importing, Promise.all(writes)]);
       expect(imported).toMatchObject({ code: 0, output: expect.stringContaining('all are equal') });
-      for (const refusal of refusals.flat())
+      for (const refusal of outcomes.flatMap(({ refusals }) => refusals))
         expect(json(refusal)).toMatchObject({
           message: expect.stringContaining('nothing was written'),
           details: { remedy: 'retryLater' },
@@ -136,10 +142,11 @@ test(
 
 test('reading all keys from the leader causes no election', OPTIONS, async () => {
   const { ports } = cluster.node(await cluster.leader());
+  let text = '';
   await expectToWithstand('read-all', async () => {
-    const reply = await sendLarge(ports, { port: 'cluster', path: '/read-all' });
-    expect(Object(json(reply)).OK.length).toBeGreaterThan(100_000);
+    ({ text } = await send({ port: ports.cluster, path: '/read-all', timeoutMs: 600_000 }));
   });
+  expect(JSON.parse(text).OK.length).toBeGreaterThan(100_000);
 });
 
 test('a mix of the largest requests on all ports does not disturb the cluster', OPTIONS, async () => {
@@ -148,9 +155,10 @@ test('a mix of the largest requests on all ports does not disturb the cluster', 
   const clientOf = async () => {
     for (let kind = kinds.pop(); kind !== undefined; kind = kinds.pop()) {
       const [id, n] = [1 + random.below(3), kinds.length];
-      const requests = kind[1](n, await cluster.version(id));
-      const refusals = await Promise.all(requests.map((request) => complete(id, request)));
-      console.info(`${new Date().toISOString()} ${kind[0]}: done after ${refusals.flat().length} refusals`);
+      const requests = kind[1](n, await writeRecent(id, n));
+      const outcomes = await Promise.all(requests.map((request) => complete(id, request)));
+      const refusals = outcomes.flatMap((outcome) => outcome.refusals).length;
+      console.info(`${new Date().toISOString()} ${kind[0]}: done after ${refusals} refusals`);
     }
   };
   await expectToWithstand('mix', () => Promise.all(times(3, clientOf)), MIX_MEMORY_MIB);
@@ -162,7 +170,9 @@ test('a follower that applies nothing does not slow down large writes', OPTIONS,
   cluster.pause(follower);
   try {
     for (let i = 0; i < 3; i += 1)
-      expect(await complete(leader, put(`/v1/data/alone/${i}`, values(30_000)))).toEqual([]);
+      expect(await complete(leader, put(`/v1/data/alone/${i}`, values(30_000)))).toMatchObject({
+        refusals: [],
+      });
   } finally {
     cluster.resume(follower);
   }
