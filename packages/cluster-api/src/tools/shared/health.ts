@@ -326,7 +326,11 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
   if (status.blocked_wal_bytes) {
     const fault = `a long read transaction blocks checkpoints, so the write-ahead log has grown to ${formatBytes(status.blocked_wal_bytes)}, and will fill the disk`;
     warnings.push(
-      warn('checkpoints', fault, `unless a backup is running, ${endTransactionRemedy(`node ${id}`)}`),
+      warn(
+        'checkpoints',
+        fault,
+        `unless a backup or a consistency check is running, ${endTransactionRemedy(`node ${id}`)}`,
+      ),
     );
   }
   if (status.dropped_log_lines) {

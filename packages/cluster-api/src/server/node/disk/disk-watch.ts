@@ -113,7 +113,7 @@ export class DiskWatch implements DiskAccess {
     else
       logger.warn(
         { walBytes },
-        'a long read transaction blocks checkpoints of the state database, so its write-ahead log grows with every write: end that transaction, for example in a sqlite3 shell',
+        'a long read transaction blocks checkpoints of the state database, so its write-ahead log grows with every write: unless a backup or a consistency check is running, end that transaction, for example in a sqlite3 shell',
       );
   }
 
