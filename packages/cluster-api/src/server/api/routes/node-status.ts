@@ -177,7 +177,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
     stale: isStale(parts),
     serving: membership.nodes.size === 0 ? 'noCluster' : (serving.reason ?? serving.state),
     sync_fault: parts.syncProbe.fault,
-    state_locked: parts.store.state.writeLock.fault !== null,
+    state_locked: node.state.stateLock !== null,
     blocked_wal_bytes: parts.store.state.checkpoints.blockedBytes,
     delays_ms: parts.delayMeter.delays,
     slow: slowness && { cause: slowness.cause, delay_ms: slowness.delayMs, fastest_ms: slowness.fastestMs },
