@@ -51,9 +51,9 @@ test.for(FAILURES)(
     writeFileSync(trigger, `${call} ${constants.errno.EIO} ${dataDir}/${part}`);
     const exit = await waitUntil(() => cluster.process(failing).exit, `node ${failing} to end`);
     expect(exit).toEqual({ code: 1, signal: null });
-    expect(cluster.process(failing).log).toMatch(
-      new RegExp(`"fatal".*${dataDir}/${part}.*I/O error.*; check this disk`, 'i'),
-    );
+    await expect
+      .poll(() => cluster.process(failing).log)
+      .toMatch(new RegExp(`"fatal".*${dataDir}/${part}.*I/O error.*; check this disk`, 'i'));
     await load.moreWrites();
 
     rmSync(trigger);

@@ -154,9 +154,9 @@ test('a leader whose state is locked hands over, says why, and catches up afterw
   const db = shell(cluster, locked, 'BEGIN IMMEDIATE');
   await cluster.client([other]).data.merge('/', { first: 'during the lock' });
   await health(cluster, other, new RegExp(`node ${locked} cannot apply writes.*\\n.*end the transaction`));
-  expect(cluster.process(locked).log).toMatch(
-    /falls behind: another process holds the write lock of \S+state\.db/,
-  );
+  await expect
+    .poll(() => cluster.process(locked).log)
+    .toMatch(/falls behind: another process holds the write lock of \S+state\.db/);
 
   await waitUntil(async () => {
     const { output } = await metadctl('transfer-leader', `${locked}`, ...cluster.endpoints(other));

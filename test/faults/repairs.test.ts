@@ -120,7 +120,7 @@ describe('three voters', () => {
     });
     db.close();
     await cluster.start(3, ...FLAGS);
-    expect(cluster.process(3).log).toContain('the table peer_disk of log.db was damaged');
+    await expect.poll(() => cluster.process(3).log).toContain('the table peer_disk of log.db was damaged');
     expect((await compareAll(cluster)).result).toBe('equal');
   });
 

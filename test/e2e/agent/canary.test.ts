@@ -67,7 +67,7 @@ test(
     expect(failed).toMatchObject({ code: 1, output: expect.stringMatching(/^failed +canary .*check/m) });
     expect(failed.output).not.toContain('web');
     expect(canary.guest.read('nginx.conf')).toBe(good);
-    expect(canary.guest.log).toContain('client_max_body_size');
+    await expect.poll(() => canary.guest.log).toContain('client_max_body_size');
     await canary.serves('2m');
     // It was sent the value.
     expect(await rollout(bad, '')).toMatchObject({ code: 0 });

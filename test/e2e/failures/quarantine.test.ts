@@ -109,7 +109,9 @@ describe('a node that has applied different log entries than the others', () => 
     await expectDifferent(odd);
     await cluster.write(leader, 'goes/on', 'without it');
     const other = cluster.ids.find((id) => id !== leader && id !== odd) ?? 0;
-    expect(cluster.process(other).log).toMatch(new RegExp(`node ${odd} has applied different log entries`));
+    await expect
+      .poll(() => cluster.process(other).log)
+      .toMatch(new RegExp(`node ${odd} has applied different log entries`));
 
     const { code } = await cluster.stop(odd);
     expect(code).toBe(0);

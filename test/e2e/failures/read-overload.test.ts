@@ -62,6 +62,7 @@ test('health, the metric and the log report the refusals that guests got, and bo
     `\nmetad_http_reads_shed_total ${refused.length}\n`,
   );
   const [, advisedText = '?'] = /search the log of node 1 for "(.*?)"/.exec(report) ?? [];
+  await expect.poll(() => cluster.process(1).log).toContain(advisedText);
   const lines = cluster
     .process(1)
     .log.split('\n')

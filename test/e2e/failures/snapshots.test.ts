@@ -60,7 +60,7 @@ test('a learner that is added after a compaction gets the whole state at the sam
   await cluster.ready(4);
   const { content } = await agreedState(cluster);
   expect(content.get('before/compaction')).toBe('kept');
-  expect(cluster.process(4).log).toContain('installed a snapshot');
+  await expect.poll(() => cluster.process(4).log).toContain('installed a snapshot');
 });
 
 test('a follower that missed compacted entries gets a snapshot during writes, and nothing is lost', async () => {
@@ -74,7 +74,7 @@ test('a follower that missed compacted entries gets a snapshot during writes, an
   await stream.stop();
   const { content } = await agreedState(cluster);
   expect(findLoss(stream.writes, content)).toEqual([]);
-  expect(cluster.process(follower).log).toContain('installed a snapshot');
+  await expect.poll(() => cluster.process(follower).log).toContain('installed a snapshot');
 });
 
 test('POST /snapshot takes a snapshot of everything that the node has applied', async () => {

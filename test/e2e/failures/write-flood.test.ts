@@ -134,7 +134,7 @@ test(
     expect((await cluster.manage(1, 'GET', '/metrics')).text).toMatch(
       /^metad_http_writes_shed_total\{route="\/v1\/data"\} [1-9]/m,
     );
-    expect(cluster.process(1).log).toContain('refused a write because of overload');
+    await expect.poll(() => cluster.process(1).log).toContain('refused a write because of overload');
     const leader = await cluster.leader();
     for (let i = 0; i < count; i += 1) expect(await cluster.read(leader, `flood/${i}/h8999/k9`)).toBe('v');
   },

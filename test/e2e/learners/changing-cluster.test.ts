@@ -59,7 +59,7 @@ test('a learner joins at a port that takes only TLS, and gets the snapshot that 
   await cluster.addInvited(EARLY, invitation);
   await cluster.start(EARLY);
   await expectToFollow(EARLY, 1);
-  expect(cluster.process(EARLY).log).toContain('"installed a snapshot"');
+  await expect.poll(() => cluster.process(EARLY).log).toContain('"installed a snapshot"');
 });
 
 test('its link stays open through a rotation of the CA and of the cluster token', async () => {
@@ -114,9 +114,9 @@ test('the restored cluster has only new invitations, and they need an empty dire
   const made = await api.invite();
   await cluster.addInvited(LATE, made.invitation);
   expect(await cluster.launch(LATE).exited).toEqual({ code: 1, signal: null });
-  expect(cluster.process(LATE).log).toMatch(
-    /the invitation is for a different cluster .* use an empty data_dir/,
-  );
+  await expect
+    .poll(() => cluster.process(LATE).log)
+    .toMatch(/the invitation is for a different cluster .* use an empty data_dir/);
   expect(await new TestLearner(made.invitation).verdictOf(cluster.node(2).addr)).toEqual({
     type: 'admitted',
   });

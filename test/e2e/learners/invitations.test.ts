@@ -149,7 +149,7 @@ test('an absent learner is removed, and comes back without another use', async (
 test('it leaves when it stops, and an operator can forbid its return', async () => {
   const id = cluster.idOf(SECOND);
   expect(await cluster.stop(SECOND)).toEqual({ code: 0, signal: null });
-  expect(cluster.process(SECOND).log).toContain('left the cluster');
+  await expect.poll(() => cluster.process(SECOND).log).toContain('left the cluster');
   await manage().cluster.removeLearner(id);
   cluster.launch(SECOND);
   await waitUntil(

@@ -153,5 +153,7 @@ test('it warns again when it leaves for good', async () => {
   await manage().cluster.revokeInvitation(invited?.[cluster.idOf(REMOVED)]?.invitation ?? '');
   await cluster.metadata(REMOVED, '/self?consistency=linearizable', GUEST);
   await cluster.stop(REMOVED);
-  expect(cluster.process(REMOVED).log).toMatch(/cannot rejoin after it leaves, .* invitation \S+ is revoked/);
+  await expect
+    .poll(() => cluster.process(REMOVED).log)
+    .toMatch(/cannot rejoin after it leaves, .* invitation \S+ is revoked/);
 });

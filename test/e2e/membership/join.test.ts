@@ -168,7 +168,7 @@ describe('a cluster with a token', () => {
       () => /not been added to the cluster yet.*|cluster token is missing or wrong/.test(process.log),
       'the reason in the log',
     );
-    expect(process.log).toContain('start both nodes with the same cluster_token');
+    await expect.poll(() => process.log).toContain('start both nodes with the same cluster_token');
     expect((await withToken.manage(3, 'GET', '/ready')).status).toBe(503);
   });
 });

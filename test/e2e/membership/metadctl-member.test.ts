@@ -140,9 +140,9 @@ describe('move', () => {
     await moveAll();
     const { output } = await metadctl('status', ...cluster.endpoints(1));
     expect(output).toMatch(/the cluster has no leader/);
-    expect(cluster.process(2).log).toMatch(
-      new RegExp(`look for this node at .*; run metadctl member move 2=${cluster.node(2).addr}`),
-    );
+    await expect
+      .poll(() => cluster.process(2).log)
+      .toMatch(new RegExp(`look for this node at .*; run metadctl member move 2=${cluster.node(2).addr}`));
     expect(await metadctlOk('member', 'move', ...moves(), ...cluster.endpoints(1))).toBe(
       `sent the new addresses to 127.0.0.1:${cluster.node(1).ports.manage}\nthe cluster has recorded the new addresses\n`,
     );

@@ -39,8 +39,10 @@ async function gauges(name: string): Promise<number[]> {
   );
 }
 
-test('a low limit of open files causes a warning at the start', () => {
-  expect(cluster.process(1).log).toMatch(/max_waiters.*can open only 1024 files; raise the limit/);
+test('a low limit of open files causes a warning at the start', async () => {
+  await expect
+    .poll(() => cluster.process(1).log)
+    .toMatch(/max_waiters.*can open only 1024 files; raise the limit/);
 });
 
 test('clients cannot use up the files that a node needs for its disk, operators and writes', async () => {

@@ -281,7 +281,7 @@ describe('waits', () => {
 test('log_level applies to both threads', async () => {
   expect(await cluster.metadata(FILE, '/', client)).toMatchObject(OK);
   await waitUntil(() => /"level":"debug".*"thread":"http"/.test(cluster.process(FILE).log), 'a debug line');
-  expect(cluster.process(FILE).log).toContain('metad is up');
+  await expect.poll(() => cluster.process(FILE).log).toContain('metad is up');
   expect(cluster.process(VARIABLES).log).not.toMatch(/"level":"(debug|info)"/);
 });
 

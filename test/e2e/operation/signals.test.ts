@@ -40,7 +40,7 @@ test('SIGUSR1 and SIGUSR2 are logged, open no debugger, and leave the node runni
 test('a SIGUSR1 that arrives before the program runs leaves no debugger open', async () => {
   const code = "process.kill(process.pid, 'SIGUSR1'); while (!require('node:inspector').url());";
   const hasDebugger = await start(2, { code });
-  expect(cluster.process(2).log).toContain('Debugger listening');
+  await expect.poll(() => cluster.process(2).log).toContain('Debugger listening');
   expect(await hasDebugger()).toBe(false);
 });
 

@@ -132,7 +132,7 @@ describe('one node', () => {
   test('its log has the warnings of Node.js, which could block on standard error', async () => {
     cluster.process(id).signal('SIGWINCH');
     await waitUntil(() => cluster.process(id).log.includes('Warning: odd'), 'the warning');
-    expect(cluster.process(id).log).toMatch(/"stream":"stderr".*Warning: odd/);
+    await expect.poll(() => cluster.process(id).log).toMatch(/"stream":"stderr".*Warning: odd/);
   });
 
   test('a stuck consensus thread fails /ready, while reads go on', async () => {

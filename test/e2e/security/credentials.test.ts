@@ -111,12 +111,13 @@ test('a credential counts on every node, until it is revoked on one', async () =
   await waitUntil(async () => (await statuses()) === '200,200,200', 'a new token on all nodes');
   expect((await ask('/v1/credentials/everywhere', { id: 3, method: 'DELETE' })).status).toBe(200);
   await waitUntil(async () => (await statuses()) === '401,401,401', 'no access on any node');
-  const entries = cluster
-    .process(3)
-    .log.split('\n')
-    .filter((line) => line.includes('"audit"'));
-  expect(entries.join()).toContain('/v1/credentials/everywhere');
-  expect(entries.join()).not.toContain('metad_');
+  const entries = () =>
+    cluster
+      .process(3)
+      .log.match(/.*"audit".*/g)
+      ?.join();
+  await expect.poll(entries).toContain('/v1/credentials/everywhere');
+  expect(entries()).not.toContain('metad_');
 });
 
 test('each credential has its own idempotency keys', async () => {

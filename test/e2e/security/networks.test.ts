@@ -69,7 +69,7 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
   );
   await waitUntil(() => node.log.includes('is not signed with neutron_secret'), 'the warning');
   await expectTenants(1);
-  expect(node.log).toContain('"client":"127.0.0.1@blue"');
+  await expect.poll(() => node.log).toContain('"client":"127.0.0.1@blue"');
   expect(node.log).not.toContain('secret-of-neutron');
 
   const old = await tokenAt(blue);

@@ -180,7 +180,9 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
     expect((await cluster.manage(3, 'PUT', '/v1/data/other', 'x')).status).toBe(503);
     expect(await cluster.version(3)).toBeLessThan(await cluster.version(1));
     for (const direction of ['dialled', 'accepted'])
-      expect(logOf(1)).toContain(`"peer":3,"type":"linkDistrusted","direction":"${direction}"`);
+      await expect
+        .poll(() => logOf(1))
+        .toContain(`"peer":3,"type":"linkDistrusted","direction":"${direction}"`);
     await files.reload(3, await step(3, 0));
     await waitUntil(async () => (await cluster.manage(3, 'GET', '/v1/data/secret')).status === 200, 'node 3');
   });

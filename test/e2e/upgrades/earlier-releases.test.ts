@@ -400,9 +400,9 @@ test.for(releases)(
     await cluster.stop(3);
     cluster.install(3, old);
     expect(await cluster.launch(3).exited).toMatchObject({ code: 1 });
-    expect(cluster.process(3).log).toMatch(
-      new RegExp(`feature level ${MAX_FEATURE_LEVEL}, but .* up to ${level}`),
-    );
+    await expect
+      .poll(() => cluster.process(3).log)
+      .toMatch(new RegExp(`feature level ${MAX_FEATURE_LEVEL}, but .* up to ${level}`));
   },
 );
 

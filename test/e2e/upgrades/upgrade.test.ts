@@ -90,7 +90,9 @@ test('the feature level rises once the last node is upgraded, and no write is lo
   const { content } = await agreedState(cluster);
   expect(findLoss(stream.writes, content)).toEqual([]);
   for (const id of cluster.ids) {
-    expect(cluster.process(id).log).toContain(`the cluster has risen to feature level ${newer.level}`);
+    await expect
+      .poll(() => cluster.process(id).log)
+      .toContain(`the cluster has risen to feature level ${newer.level}`);
     const metrics = await send({ port: cluster.node(id).ports.manage, path: '/metrics' });
     expect(metrics.text).toMatch(new RegExp(`^metad_feature_level ${newer.level}$`, 'm'));
   }
@@ -101,9 +103,11 @@ test('the earlier release does not start on the data of an upgraded node', async
   cluster.install(3, METAD);
   const { code } = await cluster.launch(3).exited;
   expect(code).toBe(1);
-  expect(cluster.process(3).log).toContain(
-    `has feature level ${newer.level}, but this release knows feature levels up to ${before}: start this node with the release`,
-  );
+  await expect
+    .poll(() => cluster.process(3).log)
+    .toContain(
+      `has feature level ${newer.level}, but this release knows feature levels up to ${before}: start this node with the release`,
+    );
   cluster.install(3, newer.metad);
   await cluster.start(3);
 });
@@ -143,11 +147,13 @@ test('a node that is downgraded while the level rises stops at that entry', LONG
   await cluster.kill9(4);
   cluster.install(4, newer.metad);
   expect(await cluster.launch(4).exited).toMatchObject({ code: 1 });
-  expect(cluster.process(4).log).toMatch(
-    new RegExp(
-      `raises the cluster to feature level ${newest.level}, but this release knows feature levels up to`,
-    ),
-  );
+  await expect
+    .poll(() => cluster.process(4).log)
+    .toMatch(
+      new RegExp(
+        `raises the cluster to feature level ${newest.level}, but this release knows feature levels up to`,
+      ),
+    );
   cluster.install(4, newest.metad);
   await cluster.start(4);
   await atLevel(newest.level, [1, 2, 4]);

@@ -70,7 +70,7 @@ describe('an ordinary user on an ext4 that root has filled', skipFor(whyNoPowerL
       expect(await cluster.read(1, 'kept')).toBe('yes');
       expect((await cluster.manage(1, 'DELETE', `/v1/data/${key}`)).status).toBe(200);
     }
-    expect(cluster.process(1).log).toContain('starting on a full disk');
+    await expect.poll(() => cluster.process(1).log).toContain('starting on a full disk');
   });
 
   test('accepts writes when space is free, and keeps other programs out of the state until a restart', async () => {
@@ -95,7 +95,7 @@ describe('an ordinary user on an ext4 that root has filled', skipFor(whyNoPowerL
       async () => (await cluster.manage(1, 'GET', '/v1/data/kept?consistency=local')).text.includes('yes'),
       'a read',
     );
-    expect(cluster.process(1).log).toContain('serving its last known data');
+    await expect.poll(() => cluster.process(1).log).toContain('serving its last known data');
     rmSync(at('filler'));
     await cluster.ready(1);
   });
