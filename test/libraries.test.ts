@@ -90,6 +90,12 @@ test('the example of metad-client works with a packaged node, which also serves 
   expect(await run('node client.mjs')).toBe('3.0.0\n200\n');
 });
 
+test.for([...CHAIN.map((name) => `@metad/${name}`), 'metad-client'])('CommonJS can load %s', async (name) => {
+  expect(await run(`node --input-type=commonjs -p "Object.keys(require('${name}')).length > 0"`)).toBe(
+    'true\n',
+  );
+});
+
 test('raft-core includes its simulator', async () => {
   expect(await run('node simulation.mjs')).toBe('function\n');
 });

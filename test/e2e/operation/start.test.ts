@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterMetrics, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
-import { spawnMetad } from '../../harness/script-process.ts';
+import { METAD, Program, spawnMetad } from '../../harness/script-process.ts';
+import { missingScript } from '../../harness/terminal.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { LINUX_ONLY, skipFor } from '../../skips.ts';
 
 // A node that cannot run with its settings exits with one error message, which names the cause.
 
@@ -109,6 +110,18 @@ describe('a conflict:', () => {
       await expectRefusal(args, 1, new RegExp(`cannot create the data directory ${dataDir}: ${reason}`));
     }
   });
+});
+
+test('the built program writes text to a terminal', skipFor(missingScript), async () => {
+  const ports = ['listen', 'listen_manage', 'listen_cluster'].map((name) => `--${name} 127.0.0.1:0`);
+  const command = ['exec', process.execPath, METAD, '--data_dir', cluster.scratch('terminal'), ...ports];
+  // `script` passes SIGTERM on to the node.
+  const terminal = new Program('script', ['-qec', command.join(' '), '/dev/null'], { killSignal: 'SIGTERM' });
+  try {
+    await expect.poll(() => terminal.log).toMatch(/INFO.*metad is up/);
+  } finally {
+    await terminal.end('SIGTERM');
+  }
 });
 
 /** The address of a port in the log line `metad is up`. */

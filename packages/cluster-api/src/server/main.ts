@@ -22,7 +22,7 @@ import { withLearnerId } from './node/membership/learner-files.ts';
 import { watchFiles } from './process/file-watch.ts';
 import { limitHeapGrowth } from './process/heap.ts';
 import { logStandardError, reportDroppedLines } from './process/log-output.ts';
-import { createLogger } from './process/logger.ts';
+import { createLogger, programOutput } from './process/logger.ts';
 
 const FAILED_EXIT_CODE = 1;
 /** How long a stopped node waits for calls that can't be cancelled, such as a DNS lookup or a `stat` on a hung mount. */
@@ -46,7 +46,7 @@ async function main(args: readonly string[]): Promise<void> {
   }
   const config = orPrintError(() => withLearnerId(outcome.config));
   if (config === null) return;
-  const logger = createLogger(config);
+  const logger = createLogger(config, await programOutput());
   logStandardError(logger);
   reportDroppedLines(logger);
   logIgnoredSignals(logger);

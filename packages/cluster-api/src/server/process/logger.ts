@@ -21,8 +21,6 @@ interface PrettyOutput extends Pick<LogOutput, 'stream'> {
 
 const STYLE = { colorize: true, translateTime: 'SYS:HH:MM:ss.l', ignore: 'node', singleLine: true };
 const STDOUT = 1;
-/** pino-pretty is loaded only for a terminal, because loading it slows the start. */
-const TERMINAL_FORMAT = isatty(STDOUT) ? await coloured() : null;
 
 /** Fields with secrets, at the first two levels of a log object. */
 const SECRETS = [
@@ -42,9 +40,9 @@ const REDACTED_PATHS = [...SECRETS, ...SECRETS.map((name) => `*.${name}`), '*.he
  */
 export function createLogger(
   config: { readonly id: number; readonly logLevel: Level },
-  output: LogOutput | PrettyOutput = { format: TERMINAL_FORMAT, stream: logStream() },
+  output: LogOutput | PrettyOutput = { format: formatOf(isatty(STDOUT)), stream: logStream() },
 ): Logger {
-  const format = 'format' in output ? output.format : formatOf(output);
+  const format = 'format' in output ? output.format : formatOf(output.pretty);
   return pino(
     {
       level: config.logLevel,
@@ -58,15 +56,20 @@ export function createLogger(
   );
 }
 
-/** The format for a terminal. */
+/** The output for the bundled programs, in which the default output of `createLogger` cannot load pino-pretty. */
+export async function programOutput(): Promise<LogOutput> {
+  return { format: isatty(STDOUT) ? await coloured() : null, stream: logStream() };
+}
+
+/** The format for a terminal. pino-pretty is loaded on demand, because loading it slows the start. */
 export async function coloured(): Promise<LineFormat> {
   const { prettyFactory } = await import('pino-pretty');
   return prettyFactory(STYLE);
 }
 
-/** A synchronous form of `coloured`, for the deprecated option `pretty`. The bundled programs never call it. */
-function formatOf({ pretty }: PrettyOutput): LineFormat | null {
-  if (!pretty) return null;
+/** A synchronous form of `coloured`. A top-level `await` would keep CommonJS programs from loading this package. */
+function formatOf(isPretty: boolean): LineFormat | null {
+  if (!isPretty) return null;
   const { prettyFactory }: typeof import('pino-pretty') = createRequire(import.meta.url)('pino-pretty');
   return prettyFactory(STYLE);
 }

@@ -14,7 +14,7 @@ import { mayComeFrom } from '../../node/integrity/errors.ts';
 import { Signer } from '../../node/signing/signer.ts';
 import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
-import { createLogger, type Logger } from '../../process/logger.ts';
+import { createLogger, type Logger, programOutput } from '../../process/logger.ts';
 import { clientNameOf, type ServerTls } from '../../tls/server.ts';
 import { ClientMistakes } from '../ports/client-mistakes.ts';
 import { Connections } from '../ports/connections.ts';
@@ -83,7 +83,7 @@ interface Service {
 /** The HTTP thread. It serves the metadata and the manage port, and reads the node's state through its own connection. */
 async function run(data: WorkerData): Promise<void> {
   const { config, channel } = data;
-  const logger = createLogger(config).child({ thread: 'http' });
+  const logger = createLogger(config, await programOutput()).child({ thread: 'http' });
   const post = (message: ToConsensus) => channel.postMessage(message);
   let service: Service | null = null;
   const { metadata, manage } = config.limits.connections;
