@@ -1,4 +1,5 @@
 import type { ProblemDetails } from '../../client/problem-details.ts';
+import { escapeCharacter } from '../render/json-writer.ts';
 import { WARNING_DETAILS_HEADER, WARNING_HEADER } from './headers.ts';
 import { advised, type MessageWithDetails } from './problem.ts';
 
@@ -51,8 +52,5 @@ export function addWarning(headers: Record<string, string>, warning: string): vo
 }
 
 function asciiJson(value: unknown): string {
-  return JSON.stringify(value).replace(
-    /[^ -~]/g,
-    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return JSON.stringify(value).replace(/[^ -~]/g, escapeCharacter);
 }

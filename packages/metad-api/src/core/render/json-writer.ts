@@ -5,6 +5,13 @@ interface JsonLayout {
   readonly pretty: boolean;
 }
 
+/** JSON allows these line breaks in a string. But a reader such as Python's `iter_lines` would split an event at them. */
+const UNICODE_BREAKS = /[\x85\u2028\u2029]/g;
+
+export function escapeCharacter(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
+
 /** Returns the text without a newline at the end. */
 export function writeJson(document: Document, layout: JsonLayout): string {
   return writeDocument(document, new JsonWriter(layout));
@@ -57,7 +64,7 @@ export class JsonWriter implements DocumentWriter {
   }
 
   take(): string {
-    const text = this.#text;
+    const text = this.#text.replace(UNICODE_BREAKS, escapeCharacter);
     this.#text = '';
     return text;
   }

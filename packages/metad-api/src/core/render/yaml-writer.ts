@@ -1,4 +1,5 @@
 import { type Document, type DocumentWriter, type Scalar, writeDocument } from './document.ts';
+import { escapeCharacter } from './json-writer.ts';
 
 /** Text that every version of YAML reads as a string, unless it is a reserved word. */
 const PLAIN = /^[A-Za-z_/][A-Za-z0-9_./-]*$/;
@@ -105,8 +106,5 @@ function textOf(value: Scalar): string {
   if (typeof value !== 'string') return String(value).replace(/^(-?\d)e/, '$1.0e');
   if (PLAIN.test(value) && !RESERVED.test(value)) return value;
   // YAML understands all JSON escapes. But JSON does not escape some characters that YAML forbids or reads as line breaks.
-  return JSON.stringify(value).replace(
-    /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return JSON.stringify(value).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, escapeCharacter);
 }

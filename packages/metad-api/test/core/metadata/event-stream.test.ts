@@ -32,6 +32,18 @@ describe('a stream', () => {
     ]);
   });
 
+  test.for(['', '?patch=true'])('has no line break of Unicode within an event: /nodes%s', async (query) => {
+    const text = 'a\v\f\x1c\x85\u2028\u2029b';
+    const node = await openNode();
+    await node.write('PUT', '/v1/data/nodes', { '1\u2028': { a: text } });
+    const stream = await TestStream.open(node, `/nodes${query}`);
+    await node.write('PUT', '/v1/data/nodes/2', { '\u2029': text });
+    const [first, second] = await stream.events();
+    expect(first?.data).toMatchObject({ '1\u2028': { a: text } });
+    expect(JSON.stringify(second?.data)).toContain(JSON.stringify({ '\u2029': text }).slice(1, -1));
+    expect(stream.chunks.join('')).toMatch(/^[\n -~]+$/);
+  });
+
   test('has header fields that stop proxies from buffering it', async () => {
     const node = await openNode();
     const { fields } = await TestStream.open(node, '/');

@@ -1,3 +1,5 @@
+import { escapeCharacter } from '../../../core/render/json-writer.ts';
+
 /** A YAML scalar that cloud-init reads as null, a boolean or a number, not as a string. */
 export class Literal {
   /** The scalar as it was written. Empty for null. */
@@ -65,8 +67,5 @@ export function jsonOf(value: Value): string {
   if (isList(value)) return `[${value.map(jsonOf).join()}]`;
   if (isYamlMap(value))
     return `{${[...value].map(([name, one]) => `${jsonOf(name)}:${jsonOf(one)}`).join()}}`;
-  return JSON.stringify(value).replace(
-    /[\x7f-\x9f\u2028\u2029\ufffe\uffff]/g,
-    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return JSON.stringify(value).replace(/[\x7f-\x9f\u2028\u2029\ufffe\uffff]/g, escapeCharacter);
 }
