@@ -137,6 +137,7 @@ describe('with a large state', () => {
     expect(await cluster.addLearner(1, 2, cluster.node(2).flags[1])).toHaveProperty('Ok');
     await cluster.ready(2);
     await agreedState(cluster);
+    await expect.poll(() => offsets(2).length).toBeGreaterThan(1);
     const [first, second = 0] = offsets(2);
     expect(first).toBe(0);
     expect(second).toBeGreaterThan(STATE_BYTES / 4);
