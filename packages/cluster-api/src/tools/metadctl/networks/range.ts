@@ -107,7 +107,7 @@ function listCommand(options: ProgramOptions): Command {
         }
         listing.end(
           network === undefined
-            ? 'There are no ranges. Add one with metadctl range replace RANGE --path KEY=PATH.'
+            ? 'There are no ranges. To create a range, run metadctl range replace RANGE --path KEY=PATH.'
             : `There are no ranges in the network ${network}. To list the ranges of all networks, omit --network.`,
         );
       }),
