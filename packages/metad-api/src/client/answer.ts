@@ -68,6 +68,11 @@ export function unusable<T>(reason: string): AttemptResult<T> {
   return { type: 'failed', reason, mayHaveApplied: true };
 }
 
+/** The result for a read without a complete response. At the same node, a response that is too large would stay so. */
+export function unanswered<T>({ reason, isTooLarge }: NoAnswer): AttemptResult<T> {
+  return { type: 'failed', reason, mayHaveApplied: false, ...(isTooLarge && { isPermanent: true }) };
+}
+
 /** The result for the response of a node that has not yet reached a version which the client has seen. */
 export function tooOld<T>(version: number, minVersion: number): AttemptResult<T> {
   return unusable(

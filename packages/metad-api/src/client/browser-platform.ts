@@ -1,7 +1,14 @@
 // The client's transport in a browser, on `fetch`. Bundlers resolve `#platform` to this file instead of node-platform.ts, so
 // both have the same exports.
 
-import type { ExchangeOptions, NoAnswer, NodeAnswer, Outgoing, Transport } from './exchange.ts';
+import {
+  type ExchangeOptions,
+  type NoAnswer,
+  type NodeAnswer,
+  type Outgoing,
+  type Transport,
+  tooLarge,
+} from './exchange.ts';
 
 /** The browser owns the connections and their TLS, so `tls` and `connectTimeoutMs` have no effect. There are no downloads. */
 export function createTransport(): Transport {
@@ -26,6 +33,7 @@ async function exchange(
       signal: AbortSignal.any([...signals, timeout]),
     });
     const bytes = await collect(response, limits.maxResponseBytes);
+    if (bytes === null) return tooLarge(limits);
     // By default the decoder drops a byte order mark, which is a part of a boot file.
     const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
     return {
@@ -47,8 +55,8 @@ async function exchange(
   }
 }
 
-/** Reads the whole body, up to `maxBytes`. It uses a reader, because Firefox logs an error for each pipe that is aborted. */
-async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array> {
+/** Returns null if the body exceeds `maxBytes`. It uses a reader, because Firefox logs an error for each pipe that is aborted. */
+async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array | null> {
   if (body === null) return new Uint8Array();
   const reader = body.getReader();
   const chunks: Uint8Array<ArrayBuffer>[] = [];
@@ -59,7 +67,7 @@ async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array
     bytes += value.length;
     if (bytes <= maxBytes) continue;
     await reader.cancel();
-    throw new Error(`the response is larger than maxResponseBytes (${maxBytes})`);
+    return null;
   }
 }
 

@@ -1,4 +1,4 @@
-import { type AttemptResult, problemDetailsOf } from './answer.ts';
+import { type AttemptResult, problemDetailsOf, unanswered } from './answer.ts';
 import { Attempts, type AttemptsOptions, READ_PATIENCE_MS, WRITE_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
@@ -104,8 +104,8 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
 
 function classify<T>({ result }: Attempt, plan: CallPlan<T>): AttemptResult<T> {
   if (result.type === 'answer') return plan.classify(result);
-  const failed = { type: 'failed', reason: result.reason, mayHaveApplied: result.mayHaveArrived } as const;
-  return result.isTooLarge && !plan.isWrite ? { ...failed, isPermanent: true } : failed;
+  if (!plan.isWrite) return unanswered(result);
+  return { type: 'failed', reason: result.reason, mayHaveApplied: result.mayHaveArrived };
 }
 
 function isOverload({ result }: Attempt): boolean {

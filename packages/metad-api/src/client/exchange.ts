@@ -51,6 +51,18 @@ export interface NoAnswer {
   readonly isTooLarge?: boolean;
 }
 
+export function tooLarge({ maxResponseBytes }: ExchangeLimits): NoAnswer {
+  const reason = `the response is larger than maxResponseBytes (${maxResponseBytes})`;
+  return {
+    type: 'failed',
+    reason,
+    cause: undefined,
+    mayHaveArrived: true,
+    wasIdleClose: false,
+    isTooLarge: true,
+  };
+}
+
 /** Any of them aborts the request. Their listeners are removed when it ends. */
 export type Signals = readonly AbortSignal[];
 

@@ -4,6 +4,7 @@ import {
   documentOf,
   done,
   refuseMetadataPort,
+  unanswered,
   unusable,
 } from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
@@ -91,12 +92,14 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
   };
   const limits = { deadlineMs: Number.POSITIVE_INFINITY, patienceMs: READ_PATIENCE_MS };
   const olderNodes = new Set<RingNode>();
+  const hopeless = new Set<RingNode>();
   for (let failures = 1; ; failures += 1) {
     await connection.resolveNames();
     const attempt = await new Attempts(connection, { outgoing, signal, ...limits }).send();
     const outcome = classify(attempt);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') throw outcome.error;
+    if (outcome.isPermanent) connection.giveUp(attempt.node, outcome.reason, hopeless);
     if (isIdleClose(attempt)) continue;
     if (lacksRoute(attempt) && olderNodes.add(attempt.node).size >= connection.size)
       throw new MetadError('notFound', 'no node supports /v1/changes; upgrade the nodes', { status: 404 });
@@ -109,7 +112,7 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
 
 function classify(attempt: Attempt): AttemptResult<ChangePage> {
   const { result } = attempt;
-  if (result.type === 'failed') return unusable(result.reason);
+  if (result.type === 'failed') return unanswered(result);
   if (lacksRoute(attempt)) return refuseMetadataPort(result) ?? unusable('has no /v1/changes; upgrade it');
   if (result.status !== 200) return classifyProblem(result);
   const document = documentOf(result);

@@ -270,7 +270,7 @@ export class MetadManageClient {
   /**
    * Yields an event for each version that changes something at or below a path, exactly once and in order. The iterator
    * has no timeout, and switches to another node if a node fails. It throws only if a node rejects the request itself,
-   * for example because access is denied.
+   * for example because access is denied, or if a response exceeds `maxResponseBytes`.
    */
   follow(path = '/', options: FollowOptions = {}): AsyncGenerator<FollowEvent, void, undefined> {
     return this.#calls.follow(path, options);

@@ -1,11 +1,12 @@
 import type { CallOptions } from './call.ts';
-import { AMOUNT, check, checkOptions, type Rule, TEXT } from './checks.ts';
+import { AMOUNT, check, checkOptions, type Rule } from './checks.ts';
 import { type ClusterStatus, isStatusAnswer, isStatusList, knowledgeOf } from './cluster-status.ts';
 import { type Comparison, isComparisonAnswer } from './comparison.ts';
 import { isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls } from './manage-call.ts';
 import { ManagedBackups } from './managed-backups.ts';
+import { segmentOf } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 
 /** Longer than the nodes take for any change of the members. */
@@ -189,7 +190,7 @@ export class ManagedCluster extends ManagedBackups {
 
   /** Revokes an invitation. Learners that have already joined with the invitation stay members. */
   async revokeInvitation(id: string, options: CallOptions = {}): Promise<Invitation> {
-    const target = `${INVITATIONS}/${encodeURIComponent(check('the id', id, TEXT))}`;
+    const target = targetOf(INVITATIONS, segmentOf(id));
     const document = await this.#calls.ask(
       { method: 'DELETE', target, hasAuthor: true, hasKey: true },
       options,

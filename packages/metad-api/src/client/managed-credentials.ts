@@ -8,6 +8,7 @@ import {
   type WriteOptions,
   type WriteResult,
 } from './manage-call.ts';
+import { segmentOf } from './managed-records.ts';
 
 /** What a credential allows. `true` stands for everything, a list for these paths and all below them. */
 export interface CredentialScopes {
@@ -105,7 +106,7 @@ export class ManagedCredentials {
 }
 
 function targetOfName(name: string, keep?: 'newest'): string {
-  return targetOf('/v1/credentials', `/${check('the name', name, SCALAR)}`, { keep });
+  return targetOf('/v1/credentials', segmentOf(String(check('the name', name, SCALAR))), { keep });
 }
 
 /** The response body of `PUT /v1/credentials/NAME`. */

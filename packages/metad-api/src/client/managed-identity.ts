@@ -1,5 +1,5 @@
 import { isString } from './answer.ts';
-import { check, checkOptions, TEXT } from './checks.ts';
+import { checkOptions } from './checks.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
@@ -9,6 +9,7 @@ import {
   type WriteOptions,
   type WriteResult,
 } from './manage-call.ts';
+import { segmentOf } from './managed-records.ts';
 
 export type SigningAlgorithm = 'RS256' | 'ES256';
 
@@ -108,10 +109,7 @@ export class ManagedIdentity {
    * and the node that owned the key generates a new key.
    */
   async withdraw(id: string, options: WriteOptions = {}): Promise<WriteResult> {
-    return this.#calls.write(
-      { method: 'DELETE', target: `${ROUTE}/keys/${encodeURIComponent(check('the id', id, TEXT))}` },
-      options,
-    );
+    return this.#calls.write({ method: 'DELETE', target: targetOf(`${ROUTE}/keys`, segmentOf(id)) }, options);
   }
 
   /** Reads the OpenID configuration and the key set. Needs no credential. Returns null if identity tokens are turned off. */

@@ -319,6 +319,7 @@ export class ManagedTree {
   /** Replaces everything at and below a path with the JSON document `value`. */
   async replace(path: string, value: JsonInput, given: TreeWriteOptions = {}): Promise<WriteResult> {
     const { onlyIf, ...options } = checkOptions(given);
+    refuseEmptyPath(path, 'replace');
     const target = this.#target(path);
     return this.#calls.write({ method: 'POST', target, body: value, condition: onlyIf }, options);
   }
@@ -326,8 +327,7 @@ export class ManagedTree {
   /** Deletes everything at and below a path. Succeeds if there is nothing to delete. */
   async delete(path: string, given: TreeDeleteOptions = {}): Promise<WriteResult> {
     const { onlyIf, subs, ...options } = checkOptions(given, { subs: TEXTS });
-    if (path === '' && subs === undefined)
-      throw new MetadError('invalid', "the path is empty; to delete everything, pass '/'");
+    if (subs === undefined) refuseEmptyPath(path, 'delete');
     const target = this.#target(path, { subs: subs && nameList(subs) });
     return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
@@ -382,6 +382,11 @@ export class ManagedTree {
   #target(path: string, query: Query = {}): string {
     return targetOf(this.#prefix, path, { ...query, network: this.#network });
   }
+}
+
+/** An unset variable must not mean the whole tree. */
+function refuseEmptyPath(path: string, action: string): void {
+  if (path === '') throw new MetadError('invalid', `the path is empty; to ${action} everything, pass '/'`);
 }
 
 function expectLeafPage(document: unknown, query: Query): LeafPage {

@@ -7,13 +7,15 @@ import http from 'node:http';
 import https from 'node:https';
 import { addAbortSignal } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import type {
-  ExchangeOptions,
-  NoAnswer,
-  NodeAnswer,
-  Outgoing,
-  Transport,
-  TransportOptions,
+import {
+  type ExchangeLimits,
+  type ExchangeOptions,
+  type NoAnswer,
+  type NodeAnswer,
+  type Outgoing,
+  type Transport,
+  type TransportOptions,
+  tooLarge,
 } from './exchange.ts';
 import { lookupOptions, nodeAddresses } from './name-lookup.ts';
 import { hasName } from './node-ring.ts';
@@ -28,8 +30,6 @@ const PAUSE_TICKS = 4;
 
 /** The reason why the client itself gave up a request. */
 class ExchangeError extends Error {}
-
-class TooLargeError extends ExchangeError {}
 
 export function createTransport({ tls }: TransportOptions): Transport {
   const keepAliveOptions = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
@@ -142,11 +142,10 @@ function exchange(
         return;
       }
       if (outgoing.maxPauseMs !== undefined) watchBody(incoming, outgoing.maxPauseMs);
-      collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
+      collect(incoming, limits).then(resolve, (cause: unknown) => {
         request.destroy();
         const reason = `sent an incomplete response: ${reasonOf(cause)}`;
-        const isTooLarge = cause instanceof TooLargeError;
-        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false, isTooLarge });
+        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false });
       });
     });
     // With a string as the body, Node.js would encode the bytes of the headers as UTF-8 once more.
@@ -192,13 +191,16 @@ function watchBody(incoming: http.IncomingMessage, maxPauseMs: number): () => st
   return () => failure;
 }
 
-async function collect(incoming: http.IncomingMessage, maxBytes: number): Promise<NodeAnswer> {
+async function collect(
+  incoming: http.IncomingMessage,
+  limits: ExchangeLimits,
+): Promise<NodeAnswer | NoAnswer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of incoming) {
     bytes += chunk.length;
-    if (bytes > maxBytes)
-      throw new TooLargeError(`the response is larger than maxResponseBytes (${maxBytes})`);
+    // Leaving the loop closes the connection.
+    if (bytes > limits.maxResponseBytes) return tooLarge(limits);
     chunks.push(chunk);
   }
   const whole = Buffer.concat(chunks);

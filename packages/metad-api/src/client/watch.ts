@@ -8,6 +8,7 @@ import {
   type MetadataState,
   type MetadataValue,
   refuseMetadataPort,
+  unanswered,
   unusable,
   versionOf,
 } from './answer.ts';
@@ -391,7 +392,7 @@ function classify(
   { tree }: WatchSettings,
   copy: Copy | null,
 ): AttemptResult<Seen> {
-  if (result.type === 'failed') return { type: 'failed', reason: result.reason, mayHaveApplied: false };
+  if (result.type === 'failed') return unanswered(result);
   const refusal = tree === undefined ? null : refuseMetadataPort(result);
   if (refusal !== null) return refusal;
   if (result.headers['x-metad-envelope'] !== undefined) return classifyPatched(result, minVersion, copy);

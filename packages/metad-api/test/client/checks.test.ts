@@ -272,15 +272,45 @@ test.each([
   expect(create).not.toThrow('secret');
 });
 
-test('a deletion is refused if its path is empty, or if it would ignore a restriction', async () => {
+test('a deletion is refused if it would ignore a restriction', async () => {
   const { node, manage } = await refusingNode();
   const names = 'sub Subs keys children ifNotExists onlIf onyIf cas preview dry idempotencykey'.split(' ');
   const options = [...names.map((name) => ({ [name]: ['a'] })), { subs: null }, { recursive: false }];
-  const calls = [manage.data.delete(''), ...options.map((one) => manage.data.delete('/a', one as never))];
+  const calls = options.map((one) => manage.data.delete('/a', one as never));
   for (const error of await Promise.all(calls.map(failure))) expect(error.kind).toBe('invalid');
   expect(node.received).toEqual([]);
   await failure(manage.data.delete('/a', { recursive: true, iface: 'eth0', idempotencyKey: 'k' } as never));
   expect(node.received).toHaveLength(1);
+});
+
+test.for(['', '.', '..'])('no write takes %j for everything', async (text) => {
+  const { node, manage } = await refusingNode();
+  // A merge deletes nothing, and the node checks the text in a body or a query.
+  const exempt = /merge|erase|addLearner|retireBackupPlace|hosts\.(?:bind|release) 1/;
+  for (const [name, valid] of Object.entries(WRITES))
+    for (const [position, argument] of valid.entries()) {
+      if (typeof argument !== 'string' || exempt.test(`${name} ${position}`)) continue;
+      expect((await failure(invoke(manage, name, valid.with(position, text)))).kind, name).toBe('invalid');
+    }
+  expect(node.received).toEqual([]);
+});
+
+test('an empty list of names deletes nothing', async () => {
+  const { manage } = await start();
+  await manage.data.replace('/', { a: { b: 'x' } });
+  await manage.mapping.replace('/', { '10.0.0.1': { a: '/a' } });
+  await manage.rules.set({ '10.0.0.1': [{ path: '/a', mode: 1 }] });
+  const read = async () => [
+    { ...(await manage.data.get()), version: 0 },
+    { ...(await manage.mapping.get()), version: 0 },
+    (await manage.rules.get()).rules,
+  ];
+  const before = await read();
+  for (const subs of [[], [''], ['', '']]) {
+    const deletions = ['', '/', '/a'].map((path) => manage.data.delete(path, { subs }));
+    await Promise.allSettled([...deletions, manage.mapping.delete('', { subs }), manage.rules.delete(subs)]);
+  }
+  expect(await read()).toEqual(before);
 });
 
 test('reads and watches check their arguments', async () => {
@@ -302,6 +332,24 @@ test('reads and watches check their arguments', async () => {
   ];
   for (const error of await Promise.all(calls.map(failure))) expect(error.kind).toBe('invalid');
   expect(node.received).toEqual([]);
+});
+
+test('a watch and a follower report a response that is too large', async () => {
+  const { node, manage, endpoint } = await start();
+  await node.allow('127.0.0.1', '/');
+  const { version } = await manage.data.replace('/a', { b: 'small' });
+  const { port } = await listening(node.apps.metadataListener);
+  const client = clientOf([`http://127.0.0.1:${port}`], { maxResponseBytes: 1000 });
+  const limited = new MetadManageClient({ endpoints: [endpoint], maxResponseBytes: 1000 });
+  onTestFinished(() => limited.close());
+  const watches = [client.watch('/a'), limited.data.watch('/a')];
+  for (const watch of watches) expect((await watch.next()).value).toMatchObject({ value: { b: 'small' } });
+  await manage.data.replace('/a/b', 'x'.repeat(2000));
+  for (const events of [...watches, client.watch('/a'), limited.follow('/a', { from: version })])
+    expect(await failure(events.next())).toMatchObject({
+      kind: 'invalid',
+      message: expect.stringContaining('maxResponseBytes'),
+    });
 });
 
 describe('a MetadClient that is given a manage port', () => {
