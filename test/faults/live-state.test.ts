@@ -163,6 +163,15 @@ test('a leader whose state is locked hands over, says why, and catches up afterw
     return output.includes('has a locked state');
   }, 'a refused transfer');
 
+  const expectCause = (method: string, path: string, body?: string) =>
+    expect
+      .poll(async () => (await cluster.manage(locked, method, path, body)).text)
+      .toContain('its state database is locked');
+  await Promise.all([
+    expectCause('GET', '/v1/data/first?consistency=linearizable'),
+    expectCause('PUT', '/v1/data/late', 'x'),
+  ]);
+
   // The quorum needs the locked node from now on.
   await cluster.kill9((other % 3) + 1);
   await waitUntil(() => cluster.write(other, 'second', 'with its vote').then(() => true), 'a write');

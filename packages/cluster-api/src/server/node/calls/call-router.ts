@@ -3,7 +3,7 @@ import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 import { isLargeCommand } from '../consensus/large-commands.ts';
 import type { Node } from '../consensus/node.ts';
-import { DAMAGED, REMOVED } from '../consensus/node-state.ts';
+import { DAMAGED, findOwnDelay, REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { ABANDONED } from './change-order.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
@@ -89,7 +89,8 @@ export class CallRouter {
     try {
       const outcome = await this.#route(call, signal);
       this.#options.metrics.calls.inc({ type: call.type, outcome: outcome.type });
-      return outcome;
+      const delay = outcome.type === 'unknown' ? findOwnDelay(this.#options.node.state) : null;
+      return delay === null ? outcome : { type: 'unknown', message: delay };
     } finally {
       this.#openCalls -= 1;
       this.#openBytes -= bytes;

@@ -270,6 +270,12 @@ export function findOutage(state: NodeState): string | null {
   return reason === 'damaged' || reason === 'removed' ? NOT_SERVING[reason] : null;
 }
 
+/** Returns this node's own reason for a timeout, or null. It has no file name, because guests get it too. */
+export function findOwnDelay({ lackOfSpace, stateLock }: NodeState): string | null {
+  if (lackOfSpace !== null) return 'this node is falling behind, because its disk is full';
+  return stateLock === null ? null : 'this node is falling behind, because its state database is locked';
+}
+
 /** The message for the operator of a removed node. */
 export function removalMessage(node: NodeId, isLeftBehind = false): string {
   if (isLeftBehind)

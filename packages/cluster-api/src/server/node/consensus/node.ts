@@ -20,7 +20,14 @@ import { Elections, type TransferOutcome } from './elections.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
 import type { NodeOptions } from './node-options.ts';
-import { DAMAGED, findOutage, type NodeState, type StateListener, StateTracker } from './node-state.ts';
+import {
+  DAMAGED,
+  findOutage,
+  findOwnDelay,
+  type NodeState,
+  type StateListener,
+  StateTracker,
+} from './node-state.ts';
 import { PeerEvents } from './peer-events.ts';
 import { Proposals } from './proposals.ts';
 import { Proposer } from './proposer.ts';
@@ -402,7 +409,7 @@ export class Node {
       this.#elections.tick();
       if (!this.defersTimeouts) {
         this.#proposals.expire(this.#tick);
-        this.#barriers.tick(this.#tick);
+        this.#barriers.tick(this.#tick, findOwnDelay(this.state));
       }
       this.#state.tick();
     });

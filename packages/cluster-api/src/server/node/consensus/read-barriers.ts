@@ -71,16 +71,16 @@ export class ReadBarriers {
     }
   }
 
-  /** Repeats the dropped requests, and ends those whose deadline has passed. */
-  tick(tick: number): void {
+  /** Repeats the dropped requests, and ends those whose deadline has passed. `cause` replaces their usual message. */
+  tick(tick: number, cause: string | null = null): void {
     for (const group of this.#retries.splice(0)) {
-      if (group.deadlineTick <= tick) end(group, NO_QUORUM);
+      if (group.deadlineTick <= tick) end(group, cause ?? NO_QUORUM);
       else this.#send(group);
     }
     for (const [id, group] of this.#groups) {
       if (group.deadlineTick > tick) continue;
       this.#groups.delete(id);
-      end(group, group.index === null ? NO_QUORUM : 'this node has not applied the latest entries in time');
+      end(group, cause ?? (group.index === null ? NO_QUORUM : NOT_APPLIED));
     }
   }
 
@@ -103,6 +103,7 @@ export class ReadBarriers {
 }
 
 const NO_QUORUM = 'no leader with a quorum responded in time';
+const NOT_APPLIED = 'this node has not applied the latest entries in time';
 
 function end(group: Group, message: string): void {
   for (const resolve of group.resolvers) resolve({ type: 'unavailable', message });
