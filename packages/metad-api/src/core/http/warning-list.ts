@@ -1,5 +1,5 @@
 import type { ProblemDetails } from '../../client/problem-details.ts';
-import { escapeCharacter } from '../render/json-writer.ts';
+import { escapeCharacter } from '../escape.ts';
 import { WARNING_DETAILS_HEADER, WARNING_HEADER } from './headers.ts';
 import { advised, type MessageWithDetails } from './problem.ts';
 

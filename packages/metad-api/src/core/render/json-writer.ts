@@ -1,3 +1,4 @@
+import { escapeCharacter } from '../escape.ts';
 import { type Document, type DocumentWriter, type Scalar, writeDocument } from './document.ts';
 
 interface JsonLayout {
@@ -7,10 +8,6 @@ interface JsonLayout {
 
 /** JSON allows these line breaks in a string. But a reader such as Python's `iter_lines` would split an event at them. */
 const UNICODE_BREAKS = /[\x85\u2028\u2029]/g;
-
-export function escapeCharacter(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-}
 
 /** Returns the text without a newline at the end. */
 export function writeJson(document: Document, layout: JsonLayout): string {

@@ -1,5 +1,5 @@
+import { escapeCharacter } from '../escape.ts';
 import { type Document, type DocumentWriter, type Scalar, writeDocument } from './document.ts';
-import { escapeCharacter } from './json-writer.ts';
 
 /** Text that every version of YAML reads as a string, unless it is a reserved word. */
 const PLAIN = /^[A-Za-z_/][A-Za-z0-9_./-]*$/;

@@ -1,4 +1,4 @@
-import { escapeCharacter } from '../../../core/render/json-writer.ts';
+import { escapeCharacter } from '../../../core/escape.ts';
 
 /** A YAML scalar that cloud-init reads as null, a boolean or a number, not as a string. */
 export class Literal {
