@@ -9,6 +9,15 @@ interface JsonLayout {
 /** JSON allows these line breaks in a string. But a reader such as Python's `iter_lines` would split an event at them. */
 const UNICODE_BREAKS = /[\x85\u2028\u2029]/g;
 
+/** Matches every character except the printable ASCII characters that JSON does not escape. */
+const SPECIAL_CHARACTER = /[^ !#-[\]-~]/;
+
+/** Most names and values need no escapes, and checking that is cheaper than a call of `JSON.stringify`. */
+function stringLiteral(text: string): string {
+  if (!SPECIAL_CHARACTER.test(text)) return `"${text}"`;
+  return JSON.stringify(text).replace(UNICODE_BREAKS, escapeCharacter);
+}
+
 /** Returns the text without a newline at the end. */
 export function writeJson(document: Document, layout: JsonLayout): string {
   return writeDocument(document, new JsonWriter(layout));
@@ -36,7 +45,7 @@ export class JsonWriter implements DocumentWriter {
 
   name(name: string): void {
     this.item();
-    this.#text += JSON.stringify(name) + this.#colon;
+    this.#text += stringLiteral(name) + this.#colon;
   }
 
   endObject(): void {
@@ -57,11 +66,11 @@ export class JsonWriter implements DocumentWriter {
   }
 
   scalar(value: Scalar): void {
-    this.#text += JSON.stringify(value);
+    this.#text += typeof value === 'string' ? stringLiteral(value) : JSON.stringify(value);
   }
 
   take(): string {
-    const text = this.#text.replace(UNICODE_BREAKS, escapeCharacter);
+    const text = this.#text;
     this.#text = '';
     return text;
   }

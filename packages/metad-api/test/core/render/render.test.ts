@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import type { Form } from '../../../src/core/http/negotiate.ts';
+import { writeJson } from '../../../src/core/render/json-writer.ts';
 import { renderConfirmation, renderProblem, renderRuleSets } from '../../../src/core/render/render.ts';
 import { compareUtf8 } from '../../../src/core/sort.ts';
 import { renderWhole } from '../../support/whole-reads.ts';
@@ -37,6 +38,20 @@ test('json: keys are sorted by their bytes, not as numbers', () => {
   expect(renderWhole(found, JSON_FORM)).toBe(
     '{"10":"a","9":"b","a":{"b":"1"},"a-b":"2","é":"3","￮":"5","🔑":"4"}',
   );
+});
+
+test('json: each UTF-16 unit is escaped as by JSON.stringify, and so are the line breaks of Unicode', () => {
+  const breaks: Record<string, string> = {
+    'a\u0085': '"a\\u0085"',
+    'a\u2028': '"a\\u2028"',
+    'a\u2029': '"a\\u2029"',
+  };
+  const texts = Array.from({ length: 2 ** 16 }, (_, unit) => `a${String.fromCharCode(unit)}`);
+  const wrong = texts.filter((text) => {
+    const literal = breaks[text] ?? JSON.stringify(text);
+    return writeJson(new Map([[text, text]]), JSON_FORM) !== `{${literal}:${literal}}`;
+  });
+  expect(wrong).toEqual([]);
 });
 
 test('json: names such as __proto__ are ordinary keys', () => {
