@@ -128,10 +128,9 @@ export class Access {
    * forbidden. Then the data are not read at all, and the response time does not show whether they exist.
    */
   searchPaths(path: string): readonly string[] {
-    const match = this.match(path);
-    if (match.rule?.allows) return [path];
+    if (this.decidingRule(path)?.allows) return [path];
     const search = new PathSearch(this.#maxVisited);
-    search.collect(match, path);
+    search.collect(this.match(path), path);
     return search.hasGivenUp ? [path] : search.found;
   }
 
@@ -251,12 +250,12 @@ export function commonModeOf({ nodes, rule }: Match): boolean | null {
 export function matchBelow({ nodes, rule }: Match, name: string | null): Match {
   const below: RuleNode[] = [];
   for (const parent of nodes) {
-    for (const node of [name === null ? undefined : findChild(parent, name), parent.wildcard]) {
-      if (node == null) continue;
-      below.push(node);
-      // This rule takes precedence over all remaining nodes, including their children.
-      if (node.rule !== null) return { nodes: below, rule: node.rule };
-    }
+    const child = name === null ? undefined : findChild(parent, name);
+    if (child !== undefined) below.push(child);
+    if (!child?.rule && parent.wildcard !== null) below.push(parent.wildcard);
+    // A node's rule takes precedence over all remaining nodes, including their children.
+    const found = child?.rule ?? parent.wildcard?.rule;
+    if (found) return { nodes: below, rule: found };
   }
   return { nodes: below, rule };
 }

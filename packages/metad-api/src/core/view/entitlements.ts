@@ -166,7 +166,7 @@ export class Entitlements {
       this.#lastId,
       rules ?? null,
       mapping,
-      this.#profilesOf(view, client),
+      this.#profilesOf(view, client, at.version),
     );
     this.#shortLived.set(client, { entitlement, readAt: at.version, period: null, rules, mapping });
     return entitlement;
@@ -176,11 +176,10 @@ export class Entitlements {
    * Looking up a client's host takes a twelfth of the time of a first read, so the lookup is skipped while no host has
    * a profile.
    */
-  #profilesOf(view: StateView, client: string): Profiles {
-    const [registry, at] = [view.registry(), view.version()];
+  #profilesOf(view: StateView, client: string, at: Version): Profiles {
     if (this.#profileUse?.at !== at)
-      this.#profileUse = { at, isUsed: registry.names('user', { limit: 1 }).length > 0 };
-    return this.#profileUse.isUsed ? registry.profilesOf(client) : undefined;
+      this.#profileUse = { at, isUsed: view.registry().names('user', { limit: 1 }).length > 0 };
+    return this.#profileUse.isUsed ? view.registry().profilesOf(client) : undefined;
   }
 
   /** Like `known`, but also finds what `forSelf` has recently returned. */

@@ -42,6 +42,9 @@ export function guestAccessOf(entitlement: Entitlement, path: string): GuestAcce
 function allowsSomething(entitlement: Entitlement, access: Access, path: string): boolean {
   const { mapping, hasRules, profiles } = entitlement;
   if (!hasRules) return true;
+  // Most guests may read their first key. That check costs less than an entry in `checkedEntitlements`.
+  const first = mapping?.[0];
+  if (first && first.key !== PROFILE_KEY && first.targets.some((one) => access.allows(one))) return true;
   const allowsSome = (paths: readonly string[]) => paths.some((one) => access.searchPaths(one).length > 0);
   let ofOwnKeys = checkedEntitlements.get(entitlement);
   if (ofOwnKeys === undefined) {

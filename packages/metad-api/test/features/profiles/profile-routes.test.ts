@@ -149,6 +149,11 @@ test('a profile does not hide from the agent that its rules lock it out', async 
   expect(await json('/self/profile?envelope=true')).toMatchObject({ access: 'own' });
 });
 
+test('nor does a profile hide a lockout when it is the first key of the mapping', async () => {
+  const { json } = await twoProfiles({ rules: [], mapping: { zone: '/shop' } });
+  expect(await json('/self?envelope=true')).toMatchObject({ access: 'forbidden' });
+});
+
 test('giving profiles to a host that boots from the data warns', async () => {
   const data = { 'cloud-init': { 'meta-data': { 'instance-id': 'i-1' } } };
   const { warnings } = await twoProfiles({
