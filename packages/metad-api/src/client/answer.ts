@@ -68,7 +68,10 @@ export function unusable<T>(reason: string): AttemptResult<T> {
   return { type: 'failed', reason, mayHaveApplied: true };
 }
 
-/** The result for a read without a complete response. At the same node, a response that is too large would stay so. */
+/**
+ * The result for a read that got no complete response. A response that is too large is a permanent failure of that node,
+ * because a retry would get the same response.
+ */
 export function unanswered<T>({ reason, isTooLarge }: NoAnswer): AttemptResult<T> {
   return { type: 'failed', reason, mayHaveApplied: false, ...(isTooLarge && { isPermanent: true }) };
 }

@@ -1,5 +1,5 @@
 import type { Attempt, Connection } from './connection.ts';
-import type { NoAnswer, NodeAnswer, Outgoing, Signals } from './exchange.ts';
+import { type NodeAnswer, noAnswer, type Outgoing, type Signals } from './exchange.ts';
 import { labelOf, pause, type RingNode } from './node-ring.ts';
 import { HEALTH, type Health, type ProbeOptions } from './probes.ts';
 
@@ -238,8 +238,4 @@ function doubtedDenial(node: RingNode, unresponsive: readonly RingNode[]): Attem
   const origins = unresponsive.map(labelOf).join(', ');
   const reason = `the node denied access, but it may not know the credential, because it has lost its data or its contact with the leader. The denial could not be confirmed: no response from ${origins}`;
   return { node, result: noAnswer(reason, false), isDoubtedDenial: true };
-}
-
-function noAnswer(reason: string, mayHaveArrived: boolean): NoAnswer {
-  return { type: 'failed', reason, cause: undefined, mayHaveArrived, wasIdleClose: false };
 }

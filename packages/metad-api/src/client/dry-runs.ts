@@ -13,9 +13,9 @@ import {
   type JsonInput,
   type UndoBody,
 } from './documents.ts';
-import { targetOf } from './exchange.ts';
+import { segmentOf, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
-import { type NetworkSettings, type SessionMode, segmentOf } from './managed-records.ts';
+import type { NetworkSettings, SessionMode } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { isMissingRoute } from './older-nodes.ts';
 import type { Warned } from './problem-details.ts';

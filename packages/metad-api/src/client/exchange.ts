@@ -51,16 +51,13 @@ export interface NoAnswer {
   readonly isTooLarge?: boolean;
 }
 
+export function noAnswer(reason: string, mayHaveArrived: boolean): NoAnswer {
+  return { type: 'failed', reason, cause: undefined, mayHaveArrived, wasIdleClose: false };
+}
+
 export function tooLarge({ maxResponseBytes }: ExchangeLimits): NoAnswer {
   const reason = `the response is larger than maxResponseBytes (${maxResponseBytes})`;
-  return {
-    type: 'failed',
-    reason,
-    cause: undefined,
-    mayHaveArrived: true,
-    wasIdleClose: false,
-    isTooLarge: true,
-  };
+  return { ...noAnswer(reason, true), isTooLarge: true };
 }
 
 /** Any of them aborts the request. Their listeners are removed when it ends. */
@@ -102,6 +99,15 @@ export function targetOf(prefix: string, path: string, query: Query = {}): strin
   }
   const encoded = segments.map((segment) => `/${encodeURIComponent(segment)}`).join('');
   return `${prefix}${encoded}` === '' ? `/${searchOf(query)}` : `${prefix}${encoded}${searchOf(query)}`;
+}
+
+/** Returns a name or an id as one segment of a path. Throws if it would lead to another route. */
+export function segmentOf(name: string): string {
+  if (check('the name or id', name, TEXT) !== '' && !name.includes('/')) return name;
+  throw new MetadError(
+    'invalid',
+    `${JSON.stringify(name)} is not a valid name or id: it is empty or contains "/"`,
+  );
 }
 
 /** Builds a parameter that lists names. Throws when a name contains a comma, which separates them. */

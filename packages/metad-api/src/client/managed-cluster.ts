@@ -3,10 +3,9 @@ import { AMOUNT, check, checkOptions, type Rule } from './checks.ts';
 import { type ClusterStatus, isStatusAnswer, isStatusList, knowledgeOf } from './cluster-status.ts';
 import { type Comparison, isComparisonAnswer } from './comparison.ts';
 import { isRecord } from './documents.ts';
-import { targetOf } from './exchange.ts';
+import { segmentOf, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls } from './manage-call.ts';
 import { ManagedBackups } from './managed-backups.ts';
-import { segmentOf } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 
 /** Longer than the nodes take for any change of the members. */

@@ -1,6 +1,6 @@
 import { check, checkOptions, SCALAR } from './checks.ts';
 import { isRecord, isTextOrNull } from './documents.ts';
-import { targetOf } from './exchange.ts';
+import { segmentOf, targetOf } from './exchange.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -8,7 +8,6 @@ import {
   type WriteOptions,
   type WriteResult,
 } from './manage-call.ts';
-import { segmentOf } from './managed-records.ts';
 
 /** What a credential allows. `true` stands for everything, a list for these paths and all below them. */
 export interface CredentialScopes {

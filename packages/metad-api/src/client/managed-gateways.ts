@@ -3,7 +3,7 @@ import { check, checkOptions, FIELDS } from './checks.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import type { DriveState } from './delivery-vms.ts';
 import { isList, isRecord } from './documents.ts';
-import { targetOf } from './exchange.ts';
+import { segmentOf, targetOf } from './exchange.ts';
 import type {
   AssignedNetwork,
   AssignmentChange,
@@ -18,7 +18,6 @@ import {
   type WriteOptions,
   type WriteResult,
 } from './manage-call.ts';
-import { segmentOf } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
 

@@ -5,7 +5,7 @@ import { check, checkOptions, FIELDS, FLAG } from './checks.ts';
 import type { HostCondition } from './delivery-vms.ts';
 import type { JsonInput } from './documents.ts';
 import { isList, isRecord } from './documents.ts';
-import { targetOf } from './exchange.ts';
+import { segmentOf, targetOf } from './exchange.ts';
 import type { HostMemberChanges, HostMembers } from './host-members.ts';
 import {
   expectDocument,
@@ -21,7 +21,6 @@ import {
   type Mapping,
   type PageOptions,
   type RecordState,
-  segmentOf,
 } from './managed-records.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
 import { MetadError } from './metad-error.ts';

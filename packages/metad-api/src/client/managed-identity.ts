@@ -1,7 +1,7 @@
 import { isString } from './answer.ts';
 import { checkOptions } from './checks.ts';
 import { isList, isRecord } from './documents.ts';
-import { targetOf } from './exchange.ts';
+import { segmentOf, targetOf } from './exchange.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -9,7 +9,6 @@ import {
   type WriteOptions,
   type WriteResult,
 } from './manage-call.ts';
-import { segmentOf } from './managed-records.ts';
 
 export type SigningAlgorithm = 'RS256' | 'ES256';
 

@@ -1,6 +1,6 @@
 import { check, checkOptions, TEXT } from './checks.ts';
 import { type AccessRule, isList, isRecord, isRules, isTextOrNull } from './documents.ts';
-import { type Query, targetOf } from './exchange.ts';
+import { type Query, segmentOf, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
 import { MetadError } from './metad-error.ts';
@@ -172,12 +172,6 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
       });
     }
   }
-}
-
-/** Throws for a name that would lead to another route. */
-export function segmentOf(name: string): string {
-  if (check('the name', name, TEXT) !== '' && !name.includes('/')) return name;
-  throw new MetadError('invalid', `${JSON.stringify(name)} is not a valid name: it is empty or contains "/"`);
 }
 
 export function isGrant(document: unknown): document is Grant & Readonly<Record<string, unknown>> {
