@@ -13,6 +13,7 @@ export { settingOfCertificate } from './core/credentials/credential.ts';
 export { credentialsIn } from './core/credentials/stored-credentials.ts';
 export { admitWrite } from './core/credentials/write-admission.ts';
 export { readDuration, readQuantity, readSeconds } from './core/duration.ts';
+export { escapeCharacter } from './core/escape.ts';
 export { accountOfPeer } from './core/http/api-request.ts';
 export { type BudgetAccount, budgetAccountAt } from './core/http/budget.ts';
 export {

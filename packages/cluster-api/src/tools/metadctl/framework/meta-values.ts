@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { readMetaData } from '@metad/metad-api/internal';
+import { escapeCharacter, readMetaData } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { isMap, isScalar, parseDocument } from 'yaml';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
@@ -64,7 +64,7 @@ function withValue(text: string, key: string, value: string): string {
   const quoted = JSON.stringify(value).replace(
     // cloud-init's parser refuses these, or takes them for line breaks.
     /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    escapeCharacter,
   );
   const entry = `${map?.flow ? `"${key}"` : formatYaml(key).trim()}: ${quoted}`;
   const pair = map?.items.findLast((one) => isScalar(one.key) && one.key.value === key);
