@@ -1,9 +1,10 @@
 import { servingOf } from '@metad/metad-api/internal';
 import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import { TOO_LATE } from '../consensus/forwarded-writes.ts';
 import { isLargeCommand } from '../consensus/large-commands.ts';
 import type { Node } from '../consensus/node.ts';
-import { DAMAGED, findOwnDelay, REMOVED } from '../consensus/node-state.ts';
+import { DAMAGED, findOwnDelay, type NodeState, REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { ABANDONED } from './change-order.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
@@ -89,8 +90,7 @@ export class CallRouter {
     try {
       const outcome = await this.#route(call, signal);
       this.#options.metrics.calls.inc({ type: call.type, outcome: outcome.type });
-      const delay = outcome.type === 'unknown' ? findOwnDelay(this.#options.node.state) : null;
-      return delay === null ? outcome : { type: 'unknown', message: delay };
+      return withOwnDelay(outcome, this.#options.node.state);
     } finally {
       this.#openCalls -= 1;
       this.#openBytes -= bytes;
@@ -152,6 +152,17 @@ const refusedWithoutLeader: CallOutcome = {
   type: 'refused',
   error: { type: 'forwardToLeader', leader: null },
 };
+
+/** Adds this node's own delay to an unknown outcome. The delay replaces a timeout's message, which blames the quorum. */
+function withOwnDelay(outcome: CallOutcome, state: NodeState): CallOutcome {
+  if (outcome.type !== 'unknown') return outcome;
+  const delay = findOwnDelay(state);
+  if (delay === null) return outcome;
+  return {
+    type: 'unknown',
+    message: outcome.message === TOO_LATE ? delay : `${outcome.message}, and ${delay}`,
+  };
+}
 
 /** Whether the call was refused because the leader was not found or has changed. It then definitely has no effect. */
 function mayRetry(outcome: CallOutcome): boolean {

@@ -2,6 +2,7 @@ import { version } from '@metad/kv-store';
 import { EMPTY_MEMBERSHIP, logIndex, type NodeId, nodeId, term } from '@metad/raft-core';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
+import { TOO_LATE } from '../../../../src/server/node/consensus/forwarded-writes.ts';
 import type { NodeState } from '../../../../src/server/node/consensus/node-state.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import type { Call, CallError, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
@@ -29,11 +30,14 @@ let appliedHere: number[];
 let announce: (leader: NodeId) => void;
 /** The leader does not answer. */
 let hangs: boolean;
+/** Why this node cannot apply entries. */
+let obstacle: object;
 
 beforeEach(() => {
   sent = [];
   appliedHere = [];
   hangs = false;
+  obstacle = {};
 });
 
 /** Node 1. Each wait of the router starts the next attempt. */
@@ -69,6 +73,7 @@ function router(
         showsLastState: false,
         damage: null,
         quarantine: null,
+        ...obstacle,
       } as const;
     },
     onState: (listener: (state: NodeState, last: NodeState) => void) => {
@@ -243,4 +248,15 @@ test('the total size of open writes is limited, but a single write may be larger
   const both = [write(60), write(40)];
   expect(await write(1)).toEqual(refused({ type: 'overloaded' }));
   expect(await Promise.all(both)).toEqual([done, done]);
+});
+
+test.for([
+  [{ lackOfSpace: 'log.db' }, 'this node is falling behind, because its disk is full'],
+  [{ stateLock: 'state.db' }, 'this node is falling behind, because its state database is locked'],
+] as const)('a node with %o does not blame the quorum, and keeps other messages', async ([state, delay]) => {
+  obstacle = state;
+  const execute = (outcome: CallOutcome) => router([{ leader: nodeId(1), outcome }]).execute(call);
+  expect(await execute({ type: 'unknown', message: TOO_LATE })).toEqual({ type: 'unknown', message: delay });
+  expect(await execute(unknown)).toEqual({ type: 'unknown', message: `the link broke, and ${delay}` });
+  expect(await execute(done)).toBe(done);
 });
