@@ -106,6 +106,11 @@ export function repeated<T>(passes: number, of: (pass: number) => T): [T, ...T[]
   return [of(0), ...Array.from({ length: passes - 1 }, (_, i) => of(i + 1))];
 }
 
+export function rotate<T>(items: readonly T[], steps: number): T[] {
+  const first = steps % items.length;
+  return [...items.slice(first), ...items.slice(0, first)];
+}
+
 export function printRows(title: string, rows: readonly Row[]): void {
   printTable(
     [title, 'server', 'per second', 'per CPU-second', 'ratio', 'p99 ms', 'failed'],

@@ -5,7 +5,7 @@ import { statusOf } from '../cluster.mjs';
 import { CRASH, killNodes } from '../failover/faults.ts';
 import { metad, metadOf, type Node, untilSettled } from '../failover/products.ts';
 import { Proxies } from '../failover/proxies.ts';
-import type { SuiteOptions } from '../fleet/comparison.ts';
+import { rotate, type SuiteOptions } from '../fleet/comparison.ts';
 import { end, runJob } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
 import { selected } from '../slow/cases.ts';
@@ -105,11 +105,6 @@ export async function measureReleaseCluster({
     ],
     rows,
   );
-}
-
-function rotate<T>(items: readonly T[], steps: number): T[] {
-  const first = steps % items.length;
-  return [...items.slice(first), ...items.slice(0, first)];
 }
 
 function summarize(values: readonly number[]): string {
