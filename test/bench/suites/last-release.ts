@@ -48,15 +48,18 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
   const compared = [own, again];
   const ratiosOf = (figure: keyof Figures): number[] =>
     compared.map((node) => medianOf(node, figure) / medianOf(earlier, figure));
-  const measureRatios = async (measure: (node: FleetNode) => Promise<number>): Promise<number[]> => {
+  const measureRatios = async (
+    turns: number,
+    measure: (node: FleetNode) => Promise<number>,
+  ): Promise<number[]> => {
     const ratios = compared.map((node) => ({ node, values: [] as number[] }));
-    for (let turn = 0; turn < TURNS_PER_PASS * passes; turn += 1)
+    for (let turn = 0; turn < turns; turn += 1)
       for (const { node, values } of rotate(ratios, turn)) values.push(await measure(node));
     return ratios.map(({ values }) => median(values));
   };
   // The machine's speed changes more between two turns than the releases differ.
   const atSameTime = (measure: (node: FleetNode) => Promise<number>): Promise<number[]> =>
-    measureRatios(async (node) => {
+    measureRatios(TURNS_PER_PASS * passes, async (node) => {
       const [ours, theirs] = await Promise.all([measure(node), measure(earlier)]);
       return ours / theirs;
     });
@@ -67,6 +70,7 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
     'time to wake all hosts': ratiosOf('wakeMs'),
     'memory with long polls': ratiosOf('waitingMib'),
     'time of a backup': await measureRatios(
+      passes,
       async (node) => (await backupMs(node)) / (await backupMs(earlier)),
     ),
     'writes per second': await atSameTime((node) => countWrites(node, seconds)),
