@@ -20,9 +20,8 @@ const MAX_GUESTS = 500_000;
 
 const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release is too old to count guests' };
 
-/** What all members know of one address. Times are those of this node's clock; `-Infinity` means never. */
-export interface GuestTimes {
-  servedAt: number;
+/** What has gone wrong for one address, according to all members. */
+interface GuestProblems {
   refusedAt: number;
   cause: RefusalCause | null;
   /** When it last requested boot files that it does not have. */
@@ -34,11 +33,18 @@ export interface GuestTimes {
   mayHaveFailed: boolean;
 }
 
-/** The guests of all members, by address. */
+/** The guests of all members, by address. Times are those of this node's clock; `-Infinity` means never. */
+export class Guests {
+  /** When each guest was last served. Every guest has an entry. */
+  readonly servedAt = new Map<string, number>();
+  /** Few guests have an entry. A record for every guest would take 10 MB more with 100,000 guests. */
+  readonly problems = new Map<string, GuestProblems>();
+}
+
 export interface ClusterGuests {
   /** The members that have not responded. */
   readonly unresponsive: readonly UnresponsiveNode[];
-  readonly guests: ReadonlyMap<string, Readonly<GuestTimes>>;
+  readonly guests: Guests;
 }
 
 /** The ages in a response count from some moment between these two times. */
@@ -52,7 +58,7 @@ interface Interval {
  * that one node refuses may be served by the next, and the node that refuses it may never have served it.
  */
 export async function queryGuests(members: Members, clock: Clock): Promise<ClusterGuests> {
-  const guests = new Map<string, GuestTimes>();
+  const guests = new Guests();
   const ids = memberIds(members);
   const paged: PagedQuery = {
     maxPages: MAX_PAGES,
@@ -69,11 +75,11 @@ export async function queryGuests(members: Members, clock: Clock): Promise<Clust
 }
 
 /** Checks one page of a member, and merges it into `guests`. */
-function takePage(text: string, guests: Map<string, GuestTimes>, interval: Interval): PageResult {
+function takePage(text: string, guests: Guests, interval: Interval): PageResult {
   const page = readGuestPage(text);
   // Release 0.4.0 responds with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
   if (page === null) return readRequestPage(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
-  if (guests.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
+  if (guests.servedAt.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
   for (const guest of page.guests) merge(guests, guest, interval);
   return { next: page.next };
 }
@@ -83,27 +89,28 @@ function takePage(text: string, guests: Map<string, GuestTimes>, interval: Inter
  * uncertain, the guest is treated as served after its refusal: it may go on to the next node within a millisecond.
  */
 function merge(
-  guests: Map<string, GuestTimes>,
+  guests: Guests,
   { client, servedAge, refusal, emptyBootAge, hasFailed }: GuestRow,
   at: Interval,
 ): void {
-  const guest = guests.get(client) ?? {
-    servedAt: -Infinity,
+  // An age counts from some time in the interval, and is rounded to 1 ms. So take the earliest possible time for the
+  // refusal, and the latest for serving.
+  const refusedAt = refusal === null ? Infinity : at.askedAt - refusal.age - 1;
+  // On one node the order is certain: a listed refusal came after the guest was last served there.
+  const servedAt = servedAge === null ? -Infinity : Math.min(at.answeredAt - servedAge + 1, refusedAt - 1);
+  guests.servedAt.set(client, Math.max(guests.servedAt.get(client) ?? -Infinity, servedAt));
+  if (refusal === null && emptyBootAge === null && !hasFailed) return;
+  const problems = guests.problems.get(client) ?? {
     refusedAt: -Infinity,
     cause: null,
     emptyBootAt: -Infinity,
     mayHaveFailed: false,
   };
-  guests.set(client, guest);
-  if (hasFailed) guest.mayHaveFailed = true;
-  if (emptyBootAge !== null) guest.emptyBootAt = Math.max(guest.emptyBootAt, at.askedAt - emptyBootAge - 1);
-  // An age counts from some time in the interval, and is rounded to 1 ms. So take the earliest possible time for the
-  // refusal, and the latest for serving.
-  const refusedAt = refusal === null ? Infinity : at.askedAt - refusal.age - 1;
-  // On one node the order is certain: a listed refusal came after the guest was last served there.
-  if (servedAge !== null)
-    guest.servedAt = Math.max(guest.servedAt, Math.min(at.answeredAt - servedAge + 1, refusedAt - 1));
-  if (refusal === null || refusedAt < guest.refusedAt) return;
-  guest.refusedAt = refusedAt;
-  guest.cause = refusal.cause;
+  guests.problems.set(client, problems);
+  if (hasFailed) problems.mayHaveFailed = true;
+  if (emptyBootAge !== null)
+    problems.emptyBootAt = Math.max(problems.emptyBootAt, at.askedAt - emptyBootAge - 1);
+  if (refusal === null || refusedAt < problems.refusedAt) return;
+  problems.refusedAt = refusedAt;
+  problems.cause = refusal.cause;
 }

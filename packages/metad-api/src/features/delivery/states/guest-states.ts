@@ -4,7 +4,7 @@ import { StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { RECENT_MS } from '../../request-log/refusal.ts';
-import type { ClusterGuests } from '../peer-queries/cluster-guests.ts';
+import { Guests } from '../peer-queries/cluster-guests.ts';
 import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
 import { type Failure, queryFailures } from './failures.ts';
 
@@ -35,7 +35,7 @@ export class GuestStates {
   readonly queriedAt = new Date().toISOString();
   /** The members that have not responded. */
   unresponsive: readonly UnresponsiveNode[] = [];
-  #guests: ClusterGuests['guests'] = new Map();
+  #guests = new Guests();
   readonly #refused: string[] = [];
   #failures: ReadonlyMap<string, Failure> = new Map();
   readonly #now: number;
@@ -66,7 +66,7 @@ export class GuestStates {
   /** Notes the addresses that may be refused. Returns the addresses for which some member has the claim of a failure. */
   *#findRefusedAndFailed(): Steps<string[]> {
     const [meter, possiblyFailed] = [new StepMeter(), [] as string[]];
-    for (const [client, { mayHaveFailed }] of this.#guests) {
+    for (const [client, { mayHaveFailed }] of this.#guests.problems) {
       if (this.statusOf([client]).state === 'refused') this.#refused.push(client);
       if (mayHaveFailed) possiblyFailed.push(client);
       if (meter.shouldYieldAfter(0.25)) yield;
@@ -81,12 +81,12 @@ export class GuestStates {
   addressesOf(state: StateFilter | undefined, limit: number): readonly string[] | null {
     if (state === 'refused') return this.#refused.length > limit ? null : this.#refused;
     if (state === 'failed') return this.#failures.size > limit ? null : [...this.#failures.keys()];
-    return state === 'served' && this.#guests.size <= limit ? [...this.#guests.keys()] : null;
+    return state === 'served' && this.#guests.servedAt.size <= limit ? [...this.addresses()] : null;
   }
 
   /** All addresses that some member has served or refused. */
   addresses(): Iterable<string> {
-    return this.#guests.keys();
+    return this.#guests.servedAt.keys();
   }
 
   /** Returns the status of a guest: a host with these addresses, or one address without a host. */
@@ -94,12 +94,13 @@ export class GuestStates {
     let [cause, failure]: [HostStatus['cause'], Failure | null] = [null, null];
     let [servedAt, refusedAt, emptyBootAt] = [-Infinity, -Infinity, -Infinity];
     for (const address of addresses) {
-      const guest = this.#guests.get(address);
-      if (guest === undefined) continue;
-      if (guest.refusedAt > Math.max(guest.servedAt, refusedAt)) ({ cause, refusedAt } = guest);
+      const addressServedAt = this.#guests.servedAt.get(address) ?? -Infinity;
+      servedAt = Math.max(servedAt, addressServedAt);
       failure ??= this.#failures.get(address) ?? null;
-      servedAt = Math.max(servedAt, guest.servedAt);
-      emptyBootAt = Math.max(emptyBootAt, guest.emptyBootAt);
+      const problems = this.#guests.problems.get(address);
+      if (problems === undefined) continue;
+      if (problems.refusedAt > Math.max(addressServedAt, refusedAt)) ({ cause, refusedAt } = problems);
+      emptyBootAt = Math.max(emptyBootAt, problems.emptyBootAt);
     }
     // A request for missing boot files is treated as a refusal, with two exceptions. A guest that was served at any address
     // within `RECENT_MS` before it, or since, has only probed for them. And the cause `noAccess` stays, because boot
