@@ -53,8 +53,7 @@ export async function whileGrowing<T>(server: Server, work: () => Promise<T>): P
   return (await Promise.all([worked, grow()]))[0];
 }
 
-/** Waits until the servers have finished the work that an import leaves, such as snapshots. Then gives each the same load. */
-export async function warmUp(servers: readonly Server[], work: Work): Promise<void> {
+export async function untilIdle(servers: readonly Server[]): Promise<void> {
   const used = (): number => servers.reduce((sum, { child: { pid } }) => sum + cpuSeconds({ pid }), 0);
   const isIdle = async (): Promise<boolean> => {
     const before = used();
@@ -62,6 +61,11 @@ export async function warmUp(servers: readonly Server[], work: Work): Promise<vo
     return used() - before < (0.1 * IDLE_MS) / 1000;
   };
   await until(isIdle, { what: 'idle servers' });
+}
+
+/** Waits until the servers have finished the work that an import leaves, such as snapshots. Then gives each the same load. */
+export async function warmUp(servers: readonly Server[], work: Work): Promise<void> {
+  await untilIdle(servers);
   for (const server of servers) await whileGrowing(server, () => ask(server, work));
 }
 

@@ -2,7 +2,15 @@ import { join } from 'node:path';
 import { send } from '../../../examples/learner-capacity/fleet.ts';
 import { whyNoReleases } from '../../harness/earlier-releases.ts';
 import { median, until } from '../cells.mjs';
-import { ask, rotate, type SuiteOptions, type Work, warmUp, whileGrowing } from '../fleet/comparison.ts';
+import {
+  ask,
+  rotate,
+  type SuiteOptions,
+  untilIdle,
+  type Work,
+  warmUp,
+  whileGrowing,
+} from '../fleet/comparison.ts';
 import { FleetNode, residentMib, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';
 import { wakeMs, whileWaiting } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
@@ -98,7 +106,11 @@ async function measureAlone(node: FleetNode, work: Work, count: number): Promise
   await ask(node, work);
   const readingMib = residentMib(node).peak;
   const waits = { port: node.port, count, held: () => node.metric('metad_waiters') };
-  const waitingMib = await whileWaiting(waits, async () => residentMib(node).peak);
+  const waitingMib = await whileWaiting(waits, async () => {
+    // Reading the metric starts a count of all guests, which takes memory too. Every node must have finished it.
+    await untilIdle([node]);
+    return residentMib(node).peak;
+  });
   await until(async () => (await waits.held()) === 0, { what: 'the end of the long polls', everyMs: 100 });
   // Some wakes include a full garbage collection, and take much longer. A median would be one kind or the other.
   let totalMs = 0;
