@@ -114,8 +114,7 @@ export class StateView {
 
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
-    const { from, to } = rangeBelow(path);
-    return this.#open().trees[tree].leaves.all(path, from, to);
+    return this.leavesPage(tree, path, { after: null, limit: Number.MAX_SAFE_INTEGER });
   }
 
   /** The first `limit` values after the path `after` (null = from the start), in byte order. Includes hidden values. */
@@ -139,13 +138,14 @@ export class StateView {
   leavesPage(
     tree: TreeName,
     path: string,
-    page: { readonly after: string | null; readonly limit: number },
+    { after, limit }: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
-    const { firstPage, nextPage } = this.#open().trees[tree];
+    const { leaf, leavesBetween } = this.#open().trees[tree];
     const { from, to } = rangeBelow(path);
-    if (page.after === null) return firstPage.all(path, from, to, page.limit);
-    const isWithin = page.after !== path && isAtOrBelow(page.after, path);
-    return nextPage.all(isWithin ? page.after : from, to, page.limit);
+    const isWithin = after !== null && after !== path && isAtOrBelow(after, path);
+    const below = leavesBetween.all(isWithin ? after : from, to, limit);
+    // A value with leaves below it is hidden, so a branch needs only one search of the index.
+    return below.length > 0 || after !== null || limit === 0 ? below : leaf.all(path);
   }
 
   /** The history has all changes after this version, except those that were too large. */
@@ -422,18 +422,11 @@ function prepareAdditions(db: Database.Database) {
 
 function prepareTree(db: Database.Database, table: TreeName) {
   const shown = `SELECT path, value FROM ${table} WHERE hidden = 0`;
-  // A value that has rows below it is hidden, so only one of the two parts has rows.
-  const leaves = `${shown} AND path = ? UNION ALL ${shown} AND path >= ? AND path < ? ORDER BY path`;
   return {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
-    leaves: db.prepare<[path: string, from: string, to: string], Leaf>(leaves).raw(),
+    leaf: db.prepare<[path: string], Leaf>(`${shown} AND path = ?`).raw(),
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
-    firstPage: db
-      .prepare<[path: string, from: string, to: string, limit: number], Leaf>(
-        `${leaves} LIMIT ${LIMIT_PARAMETER}`,
-      )
-      .raw(),
-    nextPage: db
+    leavesBetween: db
       .prepare<[after: string, to: string, limit: number], Leaf>(
         `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
       )

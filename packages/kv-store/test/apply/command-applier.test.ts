@@ -434,5 +434,6 @@ test('leaves can be read in pages', () => {
       ['/a/b', '/a/c'],
     ]);
     expect([page('/b', null), page('/b', '/b'), page('/none', null)]).toEqual([['/b'], [], []]);
+    expect([page('/a', '/a/c'), page('/b', null, 0)]).toEqual([[], []]);
   });
 });
