@@ -5,6 +5,7 @@ import {
   type ExchangeOptions,
   type NoAnswer,
   type NodeAnswer,
+  noAnswer,
   type Outgoing,
   type Transport,
   tooLarge,
@@ -51,7 +52,7 @@ async function exchange(
         ? cause.message
         : String(cause);
     // A browser does not tell whether it had a connection.
-    return { type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false };
+    return noAnswer(reason, true, cause);
   }
 }
 

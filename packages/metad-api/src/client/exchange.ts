@@ -51,8 +51,8 @@ export interface NoAnswer {
   readonly isTooLarge?: boolean;
 }
 
-export function noAnswer(reason: string, mayHaveArrived: boolean): NoAnswer {
-  return { type: 'failed', reason, cause: undefined, mayHaveArrived, wasIdleClose: false };
+export function noAnswer(reason: string, mayHaveArrived: boolean, cause?: unknown): NoAnswer {
+  return { type: 'failed', reason, cause, mayHaveArrived, wasIdleClose: false };
 }
 
 export function tooLarge({ maxResponseBytes }: ExchangeLimits): NoAnswer {

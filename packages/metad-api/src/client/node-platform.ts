@@ -12,6 +12,7 @@ import {
   type ExchangeOptions,
   type NoAnswer,
   type NodeAnswer,
+  noAnswer,
   type Outgoing,
   type Transport,
   type TransportOptions,
@@ -144,8 +145,7 @@ function exchange(
       if (outgoing.maxPauseMs !== undefined) watchBody(incoming, outgoing.maxPauseMs);
       collect(incoming, limits).then(resolve, (cause: unknown) => {
         request.destroy();
-        const reason = `sent an incomplete response: ${reasonOf(cause)}`;
-        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false });
+        resolve(noAnswer(`sent an incomplete response: ${reasonOf(cause)}`, true, cause));
       });
     });
     // With a string as the body, Node.js would encode the bytes of the headers as UTF-8 once more.
