@@ -37,7 +37,7 @@ interface GuestProblems {
 export class Guests {
   /** When each guest was last served. Every guest has an entry. */
   readonly servedAt = new Map<string, number>();
-  /** Few guests have an entry. A record for every guest would take 10 MB more with 100,000 guests. */
+  /** Only guests with a problem have an entry. */
   readonly problems = new Map<string, GuestProblems>();
 }
 
@@ -47,7 +47,10 @@ export interface ClusterGuests {
   readonly guests: Guests;
 }
 
-/** The ages in a response count from some moment between these two times. */
+/**
+ * The ages in a response count from some moment between these two times. They are integers, because V8 would allocate
+ * an object for each guest's fractional time.
+ */
 interface Interval {
   readonly askedAt: number;
   readonly answeredAt: number;
@@ -64,7 +67,8 @@ export async function queryGuests(members: Members, clock: Clock): Promise<Clust
     maxPages: MAX_PAGES,
     now: () => clock.now(),
     queryAt: (guestsFrom) => ({ kind: 'guests', guestsFrom }),
-    takePage: (text, askedAt) => takePage(text, guests, { askedAt, answeredAt: clock.now() }),
+    takePage: (text, askedAt) =>
+      takePage(text, guests, { askedAt: Math.floor(askedAt), answeredAt: Math.ceil(clock.now()) }),
   };
   const failures = await Promise.all(ids.map((node) => queryPages(members, node, paged)));
   const unresponsive = ids.flatMap((node, at) => {

@@ -49,7 +49,13 @@ export interface Census extends Pick<GuestStates, 'queriedAt' | 'unresponsive'> 
 /** Counts all guests. Each step reads the present state of the node, so a long count keeps no read transaction open. */
 export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates): Steps<Census> {
   const [total, hosts] = [new Tally(), new Map<string, Tally>()];
-  const [tenants, ofHosts] = [new Set<string>(), new Set<string>()];
+  const tenants = new Set<string>();
+  // The scan removes each host's addresses. A set of the scanned addresses would keep a second copy of every string.
+  const [meter, unmatched] = [new StepMeter(), new Set<string>()];
+  for (const address of states.addresses()) {
+    unmatched.add(address);
+    if (meter.shouldYieldAfter(0.25)) yield;
+  }
   let truncated = false;
   for (let after = ''; ; yield) {
     const step = feed.read((view) => readStep(view, after));
@@ -57,7 +63,7 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
     after = step.last;
     for (const [, host] of step.hosts) {
       total.add(states.statusOf(host.addresses));
-      for (const address of host.addresses) ofHosts.add(address);
+      for (const address of host.addresses) unmatched.delete(address);
       if (host.tenant !== '' && tenants.size < MAX_TENANTS) tenants.add(host.tenant);
       for (const name of host.networks) {
         tallyOf(hosts, name)?.add(states.statusOf(addressesIn(host, name)));
@@ -65,7 +71,7 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
       }
     }
   }
-  const withoutHost = yield* countWithoutHost(feed, states, ofHosts);
+  const withoutHost = yield* countWithoutHost(feed, states, unmatched);
   const { queriedAt, unresponsive } = states;
   return { total, hosts, withoutHost, tenants, truncated, queriedAt, unresponsive };
 }
@@ -74,14 +80,13 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
 function* countWithoutHost(
   feed: Pick<ChangeFeed, 'read'>,
   states: GuestStates,
-  ofHosts: ReadonlySet<string>,
+  addresses: ReadonlySet<string>,
 ): Steps<Map<string, Tally>> {
   const [meter, networks] = [new StepMeter(), new Map<string, Tally>()];
-  for (const address of states.addresses()) {
-    const isOfHost = ofHosts.has(address);
-    if (meter.shouldYieldAfter(isOfHost ? 0.25 : 2 * QUERY_COST)) yield;
+  for (const address of addresses) {
+    if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     // A host may have got the address while the hosts were counted.
-    if (isOfHost || feed.read((view) => view.registry().binding(address)) !== undefined) continue;
+    if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
     const [network, status] = [networkNameOf(address), states.statusOf([address])];
     // The address may come from an invited learner (an untrusted read replica), so check the name of its network.
     if (NETWORK_NAME.test(network) && (status.state !== 'silent' || status.failure !== null))
