@@ -14,21 +14,30 @@ import {
 import { FleetNode, residentMib, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';
 import { wakeMs, whileWaiting } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
+import type { FleetResult } from '../programs/fleet-load.ts';
 import { digits, printTable } from '../report.mjs';
 import { timeOf } from './operator.ts';
 
 export const COMPARED_RELEASE = '0.9.0';
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
-const TURNS_PER_PASS = 5;
+const WAKES_PER_PASS = 5;
 const WRITERS = 16;
 
-/** What is measured on each node alone, after a restart. */
-interface Figures {
-  readonly firstReadSeconds: number;
-  readonly wakeMs: number;
-  readonly readingMib: number;
-  readonly waitingMib: number;
+const FIGURES = {
+  cachedRead: 'CPU of a cached read, ns',
+  firstRead: 'CPU of a first read, ns',
+  wake: 'time to wake all hosts, ms',
+  reading: 'peak RSS with all hosts read, MiB',
+  waiting: 'peak RSS with long polls, MiB',
+  backup: 'time of a backup, ms',
+  writes: 'writes per second',
+};
+
+/** A node, and its values of each figure in the order of the passes. */
+interface Measured {
+  readonly node: FleetNode;
+  readonly values: Record<keyof typeof FIGURES, number[]>;
 }
 
 /**
@@ -38,91 +47,87 @@ interface Figures {
 export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   const obstacle = whyNoReleases();
   if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
-  const own = await FleetNode.start(dir);
-  const earlier = await FleetNode.startRelease(dir, COMPARED_RELEASE);
-  const again = await FleetNode.startRelease(join(dir, 'again'), COMPARED_RELEASE);
-  again.name += ' again';
-  const nodes = [own, earlier, again];
-  const work = { hosts: { from: 0, count: Math.ceil(HOSTS * scale) }, question: SELF_AS_JSON, seconds };
-  const count = Math.ceil(WAITING_HOSTS * scale);
-  for (const node of nodes) await node.register(work.hosts);
-  const results: (Figures & { readonly node: FleetNode })[] = [];
-  for (let pass = 0; pass < passes; pass += 1)
-    for (const node of rotate(nodes, pass))
-      results.push({ node, ...(await measureAlone(node, work, count)) });
-  const medianOf = (node: FleetNode, figure: keyof Figures): number =>
-    median(results.filter((one) => one.node === node).map((one) => one[figure]));
-
-  const compared = [own, again];
-  const ratiosOf = (figure: keyof Figures): number[] =>
-    compared.map((node) => medianOf(node, figure) / medianOf(earlier, figure));
-  const measureRatios = async (
-    turns: number,
-    measure: (node: FleetNode) => Promise<number>,
-  ): Promise<number[]> => {
-    const ratios = compared.map((node) => ({ node, values: [] as number[] }));
-    for (let turn = 0; turn < turns; turn += 1)
-      for (const { node, values } of rotate(ratios, turn)) values.push(await measure(node));
-    return ratios.map(({ values }) => median(values));
-  };
-  // The machine's speed changes more between two turns than the releases differ.
-  const atSameTime = (measure: (node: FleetNode) => Promise<number>): Promise<number[]> =>
-    measureRatios(TURNS_PER_PASS * passes, async (node) => {
-      const [ours, theirs] = await Promise.all([measure(node), measure(earlier)]);
-      return ours / theirs;
-    });
-  await warmUp(nodes, work);
-  const ratios = {
-    'CPU of a cached read': await atSameTime(async (node) => 1 / (await read(node, work))),
-    'CPU of a first read': ratiosOf('firstReadSeconds'),
-    'time to wake all hosts': ratiosOf('wakeMs'),
-    'memory with long polls': ratiosOf('waitingMib'),
-    'time of a backup': await measureRatios(
-      passes,
-      async (node) => (await backupMs(node)) / (await backupMs(earlier)),
-    ),
-    'writes per second': await atSameTime((node) => countWrites(node, seconds)),
-  };
-  for (const { child } of nodes) await end(child, 'SIGTERM');
-
-  printTable(
-    ['peak RSS, MiB', 'all hosts read', `and ${count} long polls`],
-    nodes.map((node) => [
-      node.name,
-      digits(medianOf(node, 'readingMib'), 0),
-      digits(medianOf(node, 'waitingMib'), 0),
-    ]),
+  const nodes = [
+    await FleetNode.start(dir),
+    await FleetNode.startRelease(dir, COMPARED_RELEASE),
+    await FleetNode.startRelease(join(dir, 'again'), COMPARED_RELEASE),
+  ];
+  const all = nodes.map(
+    (node): Measured => ({
+      node,
+      values: { cachedRead: [], firstRead: [], wake: [], reading: [], waiting: [], backup: [], writes: [] },
+    }),
   );
+  const work = { hosts: { from: 0, count: Math.ceil(HOSTS * scale) }, question: SELF_AS_JSON, seconds };
+  for (const node of nodes) await node.register(work.hosts);
+  // Two processes of the same build can differ by 10 % for as long as they run, so each pass restarts the nodes.
+  for (let pass = 0; pass < passes; pass += 1) {
+    const order = rotate(all, pass);
+    for (const one of order) await measureAlone(one, work, Math.ceil(WAITING_HOSTS * scale));
+    await warmUp(nodes, work);
+    // The machine's speed changes more between two measurements than the releases differ.
+    await Promise.all(
+      order.map(async ({ node, values }) => values.cachedRead.push(await readNs(node, work))),
+    );
+  }
+  // Writes come last, because they change the state that the reads use.
+  for (let pass = 0; pass < passes; pass += 1) {
+    const order = rotate(all, pass);
+    for (const { node, values } of order) values.backup.push(await backupMs(node));
+    await Promise.all(
+      order.map(async ({ node, values }) => values.writes.push(await writeRate(node, seconds))),
+    );
+  }
+  for (const { child } of nodes) await end(child, 'SIGTERM');
+  const figures = Object.entries(FIGURES) as [keyof typeof FIGURES, string][];
+  printComparison(figures.map(([figure, name]) => [name, all.map(({ values }) => values[figure])]));
+}
+
+/** Prints the values of three builds for each figure: the current code, and the last release twice. */
+export function printComparison(figures: readonly (readonly [name: string, builds: number[][]])[]): void {
+  const [earlier, again] = [COMPARED_RELEASE, `${COMPARED_RELEASE} again`];
   printTable(
-    [`relative to ${COMPARED_RELEASE}`, ...compared.map(({ name }) => name)],
-    Object.entries(ratios).map(([name, values]) => [name, ...values.map((ratio) => digits(ratio, 2))]),
+    ['median (range)', 'metad', earlier, again, `metad / ${earlier}`, `${again} / ${earlier}`],
+    figures.map(([name, builds]) => {
+      const [own = [], base = [], twin = []] = builds;
+      const ratios = [own, twin].map((values) => values.map((value, pass) => value / (base[pass] ?? 0)));
+      return [name, ...builds.map((one) => summarize(one, 0)), ...ratios.map((one) => summarize(one, 2))];
+    }),
   );
 }
 
-async function measureAlone(node: FleetNode, work: Work, count: number): Promise<Figures> {
+function summarize(values: readonly number[], places: number): string {
+  const [least, most] = [Math.min(...values), Math.max(...values)];
+  return `${digits(median(values), places)} (${digits(least, places)}-${digits(most, places)})`;
+}
+
+async function measureAlone({ node, values }: Measured, work: Work, count: number): Promise<void> {
   await node.restart();
-  const { perCpuSecond, firstFailure } = await ask(node, { ...work, seconds: null });
-  if (firstFailure !== null) throw new Error(`a first read of ${node.name} failed: ${firstFailure}`);
+  values.firstRead.push(nsPerRead(node, await ask(node, { ...work, seconds: null })));
   await ask(node, work);
-  const readingMib = residentMib(node).peak;
+  values.reading.push(residentMib(node).peak);
   const waits = { port: node.port, count, held: () => node.metric('metad_waiters') };
-  const waitingMib = await whileWaiting(waits, async () => {
+  await whileWaiting(waits, async () => {
     // Reading the metric starts a count of all guests, which takes memory too. Every node must have finished it.
     await untilIdle([node]);
-    return residentMib(node).peak;
+    values.waiting.push(residentMib(node).peak);
   });
   await until(async () => (await waits.held()) === 0, { what: 'the end of the long polls', everyMs: 100 });
   // Some wakes include a full garbage collection, and take much longer. A median would be one kind or the other.
   let totalMs = 0;
-  for (let turn = 0; turn < TURNS_PER_PASS; turn += 1) totalMs += await wakeMs(node, count);
-  return { firstReadSeconds: 1 / perCpuSecond, wakeMs: totalMs / TURNS_PER_PASS, readingMib, waitingMib };
+  for (let wake = 0; wake < WAKES_PER_PASS; wake += 1) totalMs += await wakeMs(node, count);
+  values.wake.push(totalMs / WAKES_PER_PASS);
+  // The work that the wakes leave must not slow the next node.
+  await untilIdle([node]);
 }
 
-/** Returns the responses per CPU-second. */
-async function read(node: FleetNode, work: Work): Promise<number> {
-  const { perCpuSecond, firstFailure } = await whileGrowing(node, () => ask(node, work));
-  if (firstFailure !== null) throw new Error(`a read of ${node.name} failed: ${firstFailure}`);
-  return perCpuSecond;
+async function readNs(node: FleetNode, work: Work): Promise<number> {
+  return nsPerRead(node, await whileGrowing(node, () => ask(node, work)));
+}
+
+function nsPerRead({ name }: FleetNode, { perCpuSecond, firstFailure }: FleetResult): number {
+  if (firstFailure !== null) throw new Error(`a read of ${name} failed: ${firstFailure}`);
+  return 1e9 / perCpuSecond;
 }
 
 /** Includes the comparison before it, and the download. */
@@ -134,7 +139,7 @@ function backupMs({ cluster }: FleetNode): Promise<number> {
   });
 }
 
-async function countWrites({ manage }: FleetNode, seconds: number): Promise<number> {
+async function writeRate({ manage }: FleetNode, seconds: number): Promise<number> {
   const endsAt = performance.now() + 1000 * seconds;
   let count = 0;
   const writer = async (_: unknown, key: number): Promise<void> => {
@@ -142,5 +147,5 @@ async function countWrites({ manage }: FleetNode, seconds: number): Promise<numb
       await send('PUT', `${urlOf(manage)}/v1/data/bench/${key}`, String(performance.now()));
   };
   await Promise.all(Array.from({ length: WRITERS }, writer));
-  return count;
+  return count / seconds;
 }

@@ -1,16 +1,15 @@
 import { join } from 'node:path';
 import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
-import { median, until } from '../cells.mjs';
+import { until } from '../cells.mjs';
 import { statusOf } from '../cluster.mjs';
 import { CRASH, killNodes } from '../failover/faults.ts';
 import { metad, metadOf, type Node, untilSettled } from '../failover/products.ts';
 import { Proxies } from '../failover/proxies.ts';
 import { rotate, type SuiteOptions } from '../fleet/comparison.ts';
 import { end, runJob } from '../processes.mjs';
-import { digits, printTable } from '../report.mjs';
 import { selected } from '../slow/cases.ts';
 import { runRound } from './failover.ts';
-import { COMPARED_RELEASE } from './last-release.ts';
+import { COMPARED_RELEASE, printComparison } from './last-release.ts';
 
 const WARM_UP_SECONDS = 5;
 
@@ -89,24 +88,5 @@ export async function measureReleaseCluster({
     }
     await killNodes(clusters.flatMap(({ nodes }) => nodes));
   }
-  const rows = cases.map(([name], row) => {
-    const values = builds.map(({ results }) => results[row] ?? []);
-    const [own, earlier, again] = values.map(median);
-    return [name, ...values.map(summarize), digits(own / earlier, 2), digits(again / earlier, 2)];
-  });
-  printTable(
-    [
-      'median (range)',
-      'metad',
-      COMPARED_RELEASE,
-      `${COMPARED_RELEASE} again`,
-      `metad / ${COMPARED_RELEASE}`,
-      `${COMPARED_RELEASE} again / ${COMPARED_RELEASE}`,
-    ],
-    rows,
-  );
-}
-
-function summarize(values: readonly number[]): string {
-  return `${digits(median(values), 0)} (${digits(Math.min(...values), 0)}-${digits(Math.max(...values), 0)})`;
+  printComparison(cases.map(([name], row) => [name, builds.map(({ results }) => results[row] ?? [])]));
 }
