@@ -55,7 +55,7 @@ import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from '
 import { StreamOpener } from './stream-opener.ts';
 
 /**
- * Duration of a long poll with `prev_version=0`, which requests the current state. It is not zero, so that a client
+ * Duration of a long poll with the version 0, which requests the current state. It is not zero, so that a client
  * that repeats the request forever does no harm.
  */
 const PRESENT_STATE_WAIT_MS = 1000;
@@ -307,8 +307,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
       this.#parts.onIgnoredVersion?.(client, ignored);
     }
     const since = readWaitStart(request, query, etagVersion === 'any' ? null : etagVersion);
-    if (since === null && isMistakenVersion(request.header('x-metad-version') ?? ''))
-      response.mistakeFields ??= IGNORED_VERSION_HEADER;
+    const versionHeader = since === null ? (request.header('x-metad-version') ?? '') : '';
+    if (isMistakenVersion(versionHeader)) response.mistakeFields ??= IGNORED_VERSION_HEADER;
     const problem = await this.#parts.consistency.ensure(response, timeoutMs.value);
     if (problem !== null) return this.#problem(problem, form);
     // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not
@@ -321,7 +321,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (seen === null ? response.copy !== null : seen > feed.version) return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);
-    const limitMs = wantsPresentState(query) ? PRESENT_STATE_WAIT_MS : Number.POSITIVE_INFINITY;
+    const hasNothing = wantsPresentState(query) || versionHeader === '0';
+    const limitMs = hasNothing ? PRESENT_STATE_WAIT_MS : Number.POSITIVE_INFINITY;
     const options = { since: seen, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;
     this.#hold(

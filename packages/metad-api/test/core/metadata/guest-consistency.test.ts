@@ -262,4 +262,11 @@ test('a long poll with its version only in the header gets a missed change immed
   expect(await (await node.metadata('/a?wait=true', from(seen))).text()).toBe('new');
   expect(await (await node.hold('/a?wait=true', from(missed))).isAnswered()).toBe(false);
   expect(await (await node.hold(`/a?wait=true&prev_version=${missed}`, from(seen))).isAnswered()).toBe(false);
+
+  const [first, later] = [
+    await node.hold('/a?wait=true', from(0)),
+    await node.hold(`/a?wait=true&prev_version=${missed}`, from(0)),
+  ];
+  node.clock.advance(1200);
+  expect([await first.isAnswered(), await later.isAnswered()]).toEqual([true, false]);
 });
