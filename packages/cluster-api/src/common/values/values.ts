@@ -139,7 +139,7 @@ const BYTES_PER: Readonly<Record<string, number>> = {
 
 /** A size, written `4096`, `4096B`, `1.5MiB` or `2GB`. Bounds and result are in bytes. */
 export function size({ min, max }: { readonly min: number; readonly max: number }) {
-  const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, such as 512B, 64KiB or 8MiB`;
+  const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, with a unit such as B, KiB or MiB`;
   return text((raw) => {
     const value = parseUnitless(raw) ?? readQuantity(raw, BYTES_PER);
     return value >= min && value <= max ? value : reject(allowed);

@@ -423,7 +423,7 @@ export const SETTINGS = z.object({
     size({ min: MIN_CACHE_BYTES, max: 2 * GIB }).nullable(),
     '<size>',
     null,
-    'Memory for all caches. Default: a quarter of the memory limit of the container or the machine, at most 160MiB',
+    'Memory for all caches, from 8MiB to 2GiB. Default: a quarter of the memory limit of the container or the machine, at most 160MiB',
   ),
   max_waiters: limits(
     integer({ min: 1, max: 1_000_000 }),
