@@ -31,6 +31,8 @@ export interface ApiRequest {
   onGone(listener: () => void): () => void;
   /** Calls `listener` once, when the client has received the whole response or has disconnected. */
   onDone(listener: () => void): void;
+  /** Disconnects the client if it reads nothing of the response for this long. 0 removes the limit. */
+  limitPause?(ms: number): void;
 }
 
 /** The unread body of a request. */

@@ -7,10 +7,6 @@ import type { BudgetAccount } from './budget.ts';
 import { gatewayKeyOf } from './connection-key.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, lingerOnClose, nodeBody, onSocketClose } from './node-request.ts';
-import { FREE_BYTES } from './transfers.ts';
-
-/** A client that stops reading a large response for this long is disconnected, because the response occupies memory. */
-export const MAX_PAUSE_MS = 60_000;
 
 /**
  * Adapts a request of `node:http` and its response to `ApiRequest` and `ResponseWriter`. The metadata port uses this
@@ -76,6 +72,10 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     else this.#outgoing.once('close', listener);
   }
 
+  limitPause(ms: number): void {
+    this.#outgoing.setTimeout(ms);
+  }
+
   answer(answer: Answer, requestId: string): void {
     if (answer === CONNECTION_RESET) {
       resetConnection(this.#incoming.socket);
@@ -85,7 +85,6 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     const { fields, body } = wireFormOf(answer);
     // Node.js writes a flat list faster than an object.
     this.#outgoing.writeHead(answer.status, [...fields, REQUEST_ID_HEADER, requestId]);
-    if (answer.length > FREE_BYTES) this.#outgoing.setTimeout(MAX_PAUSE_MS);
     if (method === 'HEAD') this.#outgoing.end();
     else sendBody(this.#outgoing, body, answer.length);
     if (method === 'GET' || method === 'HEAD' || this.#incoming.complete) return;

@@ -13,6 +13,11 @@ export const FREE_BYTES = 64 * 1024;
 /** The memory for large responses that are being sent, unless the node has little memory. */
 export const MAX_SENT_BYTES = 256 * 1024 * 1024;
 
+/** A client that stops reading a large response for this long is disconnected, because the response occupies memory. */
+const MAX_PAUSE_MS = 60_000;
+/** The limit while more than half of that memory is in use. Otherwise stalled clients could lock out all others. */
+const SCARCE_PAUSE_MS = 3000;
+
 /** The memory for the large writes that a thread has parsed, unless the node has little memory. */
 export const MAX_PARSED_BYTES = 48 * 1024 * 1024;
 /** How long a received body may wait until there is memory to parse it. */
@@ -29,6 +34,8 @@ interface Sending {
   receivers: number;
 }
 
+type Receiver = Pick<ApiRequest, 'claimant' | 'onDone' | 'limitPause'>;
+
 export interface TransfersInUse {
   readonly received: BudgetUse;
   readonly sent: BudgetUse;
@@ -43,6 +50,8 @@ export class Transfers implements TransfersInUse {
   /** Bytes of responses that are being sent. */
   readonly sent: Budget;
   readonly #sending = new Map<Memory, Sending>();
+  /** The clients that may still pause for `MAX_PAUSE_MS`. */
+  readonly #unhurried = new Set<Receiver>();
 
   constructor(options: {
     readonly maxReceivedBytes: number;
@@ -70,7 +79,7 @@ export class Transfers implements TransfersInUse {
    * null. A buffer that many responses share is in memory once. It is charged once, to the first client, until the last
    * client has received it.
    */
-  admit(answer: Answer, request: Pick<ApiRequest, 'claimant' | 'onDone'>): Problem | null {
+  admit(answer: Answer, request: Receiver): Problem | null {
     if (answer.length <= FREE_BYTES) return null;
     const { body } = answer;
     const parts = new Set<Memory>(typeof body === 'string' ? [answer] : body.map(({ buffer }) => buffer));
@@ -78,12 +87,22 @@ export class Transfers implements TransfersInUse {
       [...parts].filter((part) => !this.#sending.has(part)),
       request,
     );
-    if (problem !== null) return problem;
+    if (problem === null) this.#begin(parts, request);
+    if (problem !== null || this.sent.used > this.sent.limit / 2) {
+      for (const receiver of this.#unhurried) receiver.limitPause?.(SCARCE_PAUSE_MS);
+      this.#unhurried.clear();
+    }
+    return problem;
+  }
+
+  #begin(parts: ReadonlySet<Memory>, request: Receiver): void {
     for (const part of parts) this.#countReceivers(part, 1);
+    request.limitPause?.(MAX_PAUSE_MS);
+    this.#unhurried.add(request);
     request.onDone(() => {
+      this.#unhurried.delete(request);
       for (const part of parts) this.#countReceivers(part, -1);
     });
-    return null;
   }
 
   #charge(parts: readonly Memory[], request: Pick<ApiRequest, 'claimant'>): Problem | null {

@@ -328,7 +328,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     const admitted = problem === null ? made : errorAnswer(problem, null);
     const versioned = admitted.status < STATUS_OF.badRequest ? admitted : this.#keepingVersion(admitted);
     const answer = adaptForProxy && this.caller ? adaptForProxy(versioned, this.caller) : versioned;
-    this.#exchange.isShed = answer.status > 500 && answer.headers[ERROR_HEADER] === 'overloaded';
+    this.#exchange.isShed =
+      answer.status > 500 && (problem !== null || answer.headers[ERROR_HEADER] === 'overloaded');
     this.#exchange.end(this.#route, answer.status);
     if (this.#exchange.isShed || (this.#auditsDenial && isDenial(answer)))
       this.#exchange.audit({

@@ -88,10 +88,14 @@ export class StreamOpener {
         read: () => this.#read(question, response),
         admit: (answer) => {
           let release = (): void => undefined;
+          const limitPause = (ms: number): void => request.limitPause?.(ms);
           const onDone = (listener: () => void): void => {
-            release = listener;
+            release = () => {
+              listener();
+              limitPause(0);
+            };
           };
-          return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
+          return transfers.admit(answer, { claimant, onDone, limitPause }) === null ? release : null;
         },
         checkPermit: () => response.checkPermit(),
         findProblem: freshness.streamCheck(client, maxLagMs.value),

@@ -32,7 +32,12 @@ export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHand
   return async (c, next) => {
     const ended = c.env?.http === undefined ? Promise.withResolvers<void>() : undefined;
     const http =
-      c.env?.http ?? apiRequestOf(c.req.raw, { target: targetOf(c.req.raw), whenAnswered: ended?.promise });
+      c.env?.http ??
+      apiRequestOf(c.req.raw, {
+        target: targetOf(c.req.raw),
+        whenAnswered: ended?.promise,
+        limitPause: (ms) => c.env?.outgoing?.setTimeout(ms),
+      });
     setVariables(c, http, port, endpoints);
     try {
       await next();

@@ -1,9 +1,7 @@
 import type { StatusCode } from 'hono/utils/http-status';
 import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts';
 import { REQUEST_ID_HEADER, STALE_HEADER } from '../http/headers.ts';
-import { MAX_PAUSE_MS } from '../http/node-http.ts';
 import { isShedWrite, type Problem, STATUS_OF } from '../http/problem.ts';
-import { FREE_BYTES } from '../http/transfers.ts';
 import { addWarning } from '../http/warning-list.ts';
 import { nextTurn } from '../steps.ts';
 import type { PortContext, Result } from './context.ts';
@@ -29,7 +27,6 @@ export function respond(c: PortContext, result: Result): Response {
   const { fields, body } = wireFormOf(answer);
   const headers: Record<string, string> = {};
   for (let i = 0; i < fields.length; i += 2) headers[fields[i] ?? ''] = fields[i + 1] ?? '';
-  if (answer.length > FREE_BYTES) c.env?.outgoing?.setTimeout(MAX_PAUSE_MS);
   const data = typeof body === 'string' ? body : ReadableStream.from(inPieces([body].flat()));
   return responseOf(c, WITHOUT_BODY.includes(answer.status) ? null : data, answer.status, headers);
 }

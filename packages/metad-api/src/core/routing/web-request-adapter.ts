@@ -16,7 +16,8 @@ export function apiRequestOf(
     peerAddress,
     accountOf = accountOfPeer,
     whenAnswered,
-  }: Pick<ApiRequest, 'target'> & {
+    limitPause = () => undefined,
+  }: Pick<ApiRequest, 'target' | 'limitPause'> & {
     readonly peerAddress?: string;
     /** Finds the budget account (`claimant`) that the request is charged to. Default: that of its address. */
     readonly accountOf?: BudgetAccountOf;
@@ -42,6 +43,7 @@ export function apiRequestOf(
       return () => signal.removeEventListener('abort', listener);
     },
     onDone: (listener) => void whenAnswered?.then(listener, listener),
+    limitPause,
   };
 }
 

@@ -108,6 +108,23 @@ describe('large answers', () => {
     expect(transfers.sent.used).toBe(limit / 8);
   });
 
+  test('may pause for a minute, until more than half of the memory is in use', () => {
+    const transfers = new Transfers({ maxReceivedBytes: 1, maxSentBytes: 8 * MIB });
+    const readers = [1, 2, 3, 4].map((n) => ({ ...request(`10.0.0.${n}`), limitPause: vi.fn() }));
+    for (const [at, { request, limitPause, done }] of readers.entries()) {
+      expect(transfers.admit(large(3 * MIB), { ...request, limitPause })).toEqual(
+        at < 3 ? null : expect.objectContaining({ reason: 'unavailable' }),
+      );
+      if (at === 0) done();
+    }
+    expect(readers.map(({ limitPause }) => limitPause.mock.calls.flat())).toEqual([
+      [60_000],
+      [60_000, 3000],
+      [60_000, 3000],
+      [],
+    ]);
+  });
+
   test('are charged once for all clients, until the last one has received them', () => {
     const transfers = new Transfers({ maxReceivedBytes: 1 });
     const answer = large(MIB);

@@ -25,10 +25,7 @@ export interface GatewayStream {
   readonly port: { readonly isDraining: boolean };
 }
 
-/**
- * Like `NodeExchange`, for an HTTP/2 stream. Where that class closes the connection, this one resets only its stream.
- * It has no time-out for a guest that does not read, because the gateway cancels such a request.
- */
+/** Like `NodeExchange`, for an HTTP/2 stream. Where that class closes the connection, this one resets only its stream. */
 export class StreamExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
@@ -91,6 +88,12 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
   onDone(listener: () => void): void {
     if (this.#stream.destroyed) queueMicrotask(listener);
     else this.#stream.once('close', listener);
+  }
+
+  limitPause(ms: number): void {
+    const stream = this.#stream;
+    if (stream.listenerCount('timeout') === 0) stream.on('timeout', () => stream.destroy());
+    stream.setTimeout(ms);
   }
 
   answer(answer: Answer, requestId: string): void {

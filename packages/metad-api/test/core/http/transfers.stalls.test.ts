@@ -1,0 +1,80 @@
+import { once } from 'node:events';
+import http from 'node:http';
+import http2 from 'node:http2';
+import { type AddressInfo, connect } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { StreamExchange } from '../../../src/features/gateways/requests/stream-exchange.ts';
+import { listening } from '../../support/listening.ts';
+import { TestNode } from '../../support/test-node.ts';
+
+const MB = 1_000_000;
+const HEALTHY = '10.1.0.1';
+const EVENTS = { accept: 'text/event-stream' };
+
+/** A node whose memory for unsent responses holds `/big` once, but not twice. The kernel can't buffer that response. */
+async function openNode() {
+  const onRequest = vi.fn();
+  const node = new TestNode({ maxSentBytes: 20 * MB }, { onRequest });
+  for (const client of [HEALTHY, '127.0.0.1']) await node.allow(client, '/big');
+  for (let n = 0; n < 12; n += 1) await node.write('PUT', `/v1/data/big/${n}`, 'x'.repeat(MB));
+  return { node, onRequest, used: () => node.apps.budgets().transfers.sent.used };
+}
+
+async function stall(listener: http.RequestListener, path: string, accept = '*/*') {
+  const { port } = await listening(listener);
+  const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+  onTestFinished(() => void socket.destroy());
+  socket.pause().write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\nAccept: ${accept}\r\n\r\n`);
+}
+
+async function stallHttp2({ apps }: TestNode) {
+  const server = http2.createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const [connected, { port }] = [once(server, 'connection'), server.address() as AddressInfo];
+  const session = http2.connect(`http://127.0.0.1:${port}`).on('error', () => undefined);
+  const [socket] = await connected;
+  server.on('stream', (stream, headers) => {
+    const request = { stream, headers, socket, port: { isDraining: false } };
+    const exchange = new StreamExchange(request, apps.claimants.ofRequest);
+    apps.metadata(Object.assign(exchange, { gatewayKey: undefined }), exchange);
+  });
+  onTestFinished(() => {
+    session.destroy();
+    server.close();
+  });
+  session.request({ ':path': '/big' }).on('error', () => undefined);
+}
+
+const STALLS: Record<string, (node: TestNode) => Promise<void>> = {
+  read: ({ apps }) => stall(apps.metadataListener, '/big'),
+  stream: ({ apps }) => stall(apps.metadataListener, '/big', EVENTS.accept),
+  'manage port': ({ apps }) => stall(apps.manage.listener, '/v1/data/big'),
+  'HTTP/2': stallHttp2,
+};
+
+test('a stalled client is disconnected early when other clients need its memory', async () => {
+  const cases = [];
+  for (const [name, begin] of Object.entries(STALLS)) cases.push({ name, begin, ...(await openNode()) });
+  for (const { name, begin, node, onRequest, used } of cases) {
+    await begin(node);
+    await vi.waitFor(() => expect(used(), name).toBeGreaterThan(11 * MB), 10_000);
+    await node.write('PUT', '/v1/data/big/0', 'y'.repeat(MB));
+    expect((await node.metadata('/big?pretty=true', { client: HEALTHY })).status, name).toBe(503);
+    expect(onRequest).toHaveBeenLastCalledWith(expect.objectContaining({ status: 503, isShed: true }));
+  }
+  for (const { name, node, used } of cases) {
+    await vi.waitFor(() => expect(used(), name).toBe(0), 20_000);
+    expect((await node.metadata('/big?pretty=true', { client: HEALTHY })).status, name).toBe(200);
+  }
+}, 60_000);
+
+test('a stream that has received its large event may be idle again', async () => {
+  const { node, used } = await openNode();
+  const { server, port } = await listening(node.apps.metadataListener);
+  const connected = once(server, 'connection');
+  const request = http.get({ host: '127.0.0.1', port, path: '/big', headers: EVENTS });
+  const [[socket], [response]] = await Promise.all([connected, once(request, 'response')]);
+  await vi.waitFor(() => expect([used() > 0, socket.timeout]).toEqual([true, 3000]), 10_000);
+  response.on('error', () => undefined).resume();
+  await vi.waitFor(() => expect([used(), socket.timeout]).toEqual([0, 0]), 10_000);
+});
