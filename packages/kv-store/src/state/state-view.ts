@@ -114,7 +114,7 @@ export class StateView {
 
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
-    return this.leavesPage(tree, path, { after: null, limit: Number.MAX_SAFE_INTEGER });
+    return this.#firstLeaves(tree, path, Number.MAX_SAFE_INTEGER);
   }
 
   /** The first `limit` values after the path `after` (null = from the start), in byte order. Includes hidden values. */
@@ -140,12 +140,18 @@ export class StateView {
     path: string,
     { after, limit }: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
+    if (after === null) return this.#firstLeaves(tree, path, limit);
+    const { from, to } = rangeBelow(path);
+    const isWithin = after !== path && isAtOrBelow(after, path);
+    return this.#open().trees[tree].leavesBetween.all(isWithin ? after : from, to, limit);
+  }
+
+  /** A value with leaves below it is hidden, so a branch needs only one search of the index. */
+  #firstLeaves(tree: TreeName, path: string, limit: number): Leaf[] {
     const { leaf, leavesBetween } = this.#open().trees[tree];
     const { from, to } = rangeBelow(path);
-    const isWithin = after !== null && after !== path && isAtOrBelow(after, path);
-    const below = leavesBetween.all(isWithin ? after : from, to, limit);
-    // A value with leaves below it is hidden, so a branch needs only one search of the index.
-    return below.length > 0 || after !== null || limit === 0 ? below : leaf.all(path);
+    const below = leavesBetween.all(from, to, limit);
+    return below.length > 0 || limit === 0 ? below : leaf.all(path);
   }
 
   /** The history has all changes after this version, except those that were too large. */
