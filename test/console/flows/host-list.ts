@@ -56,6 +56,26 @@ export function hostListFlows(stage: Stage): void {
     await tab.sees('The client sees 3 of 3 values here.');
   });
 
+  test('follows a link, and focuses a new form, before the next key press can arrive', async () => {
+    const { tab } = stage;
+    // Only microtasks run between the click and the result, so no event can come between them.
+    const afterClick = (text: string, result: string) =>
+      tab.page.evaluate(`(async () => {
+        const controls = [...document.querySelectorAll('a, button')];
+        controls.find((one) => one.textContent.trim() === '${text}').click();
+        for (let turn = 0; turn < 10; turn += 1) await null;
+        return ${result};
+      })()`);
+    await tab.go('#/hosts?q=web');
+    await tab.link('Clear').waitFor();
+    expect(await afterClick('Clear', `document.querySelector('input[type=search]').value`)).toBe('');
+    await tab.link('web-1').click();
+    await tab.button('Edit host').waitFor();
+    expect(await afterClick('Edit host', `document.activeElement.matches('form input, form textarea')`)).toBe(
+      true,
+    );
+  });
+
   test('counts hosts by network, and finds any part of a name or an address', async () => {
     const { client, tab } = stage;
     const hosts = {

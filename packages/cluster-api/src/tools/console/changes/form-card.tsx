@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { onReviewKey, submitting } from '../parts/controls.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
 import { mayDiscard } from '../state/drafts.ts';
@@ -26,7 +26,8 @@ export function FormCard({
   const [isReviewing, setReviewing] = useState(false);
   const form = useRef<HTMLFormElement>(null);
   useFocusReturn();
-  useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
+  // `useEffect` runs a frame later, and would take the focus from a field that the user has already chosen.
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
   return (
     <>
       <form

@@ -1,5 +1,5 @@
 import type { BatchCondition } from '@metad/metad-api/client';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { differencesOf, type Values } from '../../shared/values.ts';
 import { Reach } from '../delivery/reach.tsx';
 import { onReviewKey, Switch } from '../parts/controls.tsx';
@@ -80,7 +80,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   useFocusReturn();
   const area = useRef<HTMLTextAreaElement>(null);
   const heading = useRef<HTMLHeadingElement>(null);
-  useEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
+  useLayoutEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
 
   // YAML's names and quotes make the text longer than the values.
   const lengthError = findLengthError(text, 2 * MAX_CHARACTERS);

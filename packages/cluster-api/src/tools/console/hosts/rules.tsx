@@ -2,7 +2,7 @@ import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { AccessRule, ManagedHost, ValueList } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { withoutDerivedRules } from '../../shared/derived-rules.ts';
 import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, grantDocument } from '../../shared/grant.ts';
@@ -163,7 +163,7 @@ function Editor({
   const canSave = !isUnchanged && !hasConflict;
   useLateSuccess(write, isUnchanged, () => setDraft(null));
   useFocusReturn();
-  useEffect(() => input.current?.focus(), []);
+  useLayoutEffect(() => input.current?.focus(), []);
   const save = async () => {
     const isDone = await write.send('Saved the rules', (options) =>
       client.hosts.patch(host.name, { rules }, { ...options, onlyIf: { version } }),

@@ -166,8 +166,13 @@ export function useRoute(): Route {
   const [fragment, setFragment] = useState(location.hash);
   useLayoutEffect(() => {
     const follow = () => setFragment(location.hash);
-    addEventListener('hashchange', follow);
-    return () => removeEventListener('hashchange', follow);
+    // After a click on a link, `hashchange` may come after the next key press, which would then edit the previous route.
+    // `popstate` comes at once.
+    const events = ['popstate', 'hashchange'];
+    for (const event of events) addEventListener(event, follow);
+    return () => {
+      for (const event of events) removeEventListener(event, follow);
+    };
   }, []);
   return routeOf(fragment);
 }
