@@ -82,5 +82,6 @@ test.for([
   await expectCosts(read, { ...LOCAL, reads });
   await expectCosts(read, { ...LOCAL, reads: 0 });
   const readRole = async () => expect(await node.json('/self/node/role', '10.0.0.2')).toBe('web');
-  await expectCosts(readRole, { ...LOCAL, reads: 1 });
+  // The path is first searched as a branch, and then as a value.
+  await expectCosts(readRole, { ...LOCAL, reads: 2 });
 });
