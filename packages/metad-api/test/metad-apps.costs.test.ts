@@ -82,6 +82,5 @@ test.for([
   await expectCosts(read, { ...LOCAL, reads });
   await expectCosts(read, { ...LOCAL, reads: 0 });
   const readRole = async () => expect(await node.json('/self/node/role', '10.0.0.2')).toBe('web');
-  // The path is first searched as a branch, and then as a value.
-  await expectCosts(readRole, { ...LOCAL, reads: 2 });
+  await expectCosts(readRole, { ...LOCAL, reads: 1 });
 });

@@ -114,7 +114,8 @@ export class StateView {
 
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
-    return this.#firstLeaves(tree, path, Number.MAX_SAFE_INTEGER);
+    const { from, to } = rangeBelow(path);
+    return this.#open().trees[tree].leaves.all(path, from, to);
   }
 
   /** The first `limit` values after the path `after` (null = from the start), in byte order. Includes hidden values. */
@@ -138,20 +139,13 @@ export class StateView {
   leavesPage(
     tree: TreeName,
     path: string,
-    { after, limit }: { readonly after: string | null; readonly limit: number },
+    page: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
-    if (after === null) return this.#firstLeaves(tree, path, limit);
+    const { firstPage, nextPage } = this.#open().trees[tree];
     const { from, to } = rangeBelow(path);
-    const isWithin = after !== path && isAtOrBelow(after, path);
-    return this.#open().trees[tree].leavesBetween.all(isWithin ? after : from, to, limit);
-  }
-
-  /** A value with leaves below it is hidden, so a branch needs only one search of the index. */
-  #firstLeaves(tree: TreeName, path: string, limit: number): Leaf[] {
-    const { leaf, leavesBetween } = this.#open().trees[tree];
-    const { from, to } = rangeBelow(path);
-    const below = leavesBetween.all(from, to, limit);
-    return below.length > 0 || limit === 0 ? below : leaf.all(path);
+    if (page.after === null) return firstPage.all(path, from, to, page.limit);
+    const isWithin = page.after !== path && isAtOrBelow(page.after, path);
+    return nextPage.all(isWithin ? page.after : from, to, page.limit);
   }
 
   /** The history has all changes after this version, except those that were too large. */
@@ -428,11 +422,18 @@ function prepareAdditions(db: Database.Database) {
 
 function prepareTree(db: Database.Database, table: TreeName) {
   const shown = `SELECT path, value FROM ${table} WHERE hidden = 0`;
+  // A value that has rows below it is hidden, so only one of the two parts has rows.
+  const leaves = `${shown} AND path = ? UNION ALL ${shown} AND path >= ? AND path < ? ORDER BY path`;
   return {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
-    leaf: db.prepare<[path: string], Leaf>(`${shown} AND path = ?`).raw(),
+    leaves: db.prepare<[path: string, from: string, to: string], Leaf>(leaves).raw(),
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
-    leavesBetween: db
+    firstPage: db
+      .prepare<[path: string, from: string, to: string, limit: number], Leaf>(
+        `${leaves} LIMIT ${LIMIT_PARAMETER}`,
+      )
+      .raw(),
+    nextPage: db
       .prepare<[after: string, to: string, limit: number], Leaf>(
         `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
       )
