@@ -117,6 +117,12 @@ export const VISIBLE_EQUALS_LEVEL = 9;
 export const TENANT_BOUNDARY_LEVEL = 9;
 
 /**
+ * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
+ * no write before that.
+ */
+export const MIN_FEATURE_LEVEL = 9;
+
+/**
  * The highest level that this release supports. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
