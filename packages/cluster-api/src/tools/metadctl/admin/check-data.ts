@@ -3,7 +3,7 @@ import type { ClusterStatus } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { type ClusterView, isStatusHidden, listNodes, type Member } from '../../shared/cluster-view.ts';
-import { COMPARISON_LEVEL, having, resultOf } from '../../shared/comparisons.ts';
+import { having, resultOf } from '../../shared/comparisons.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
@@ -56,11 +56,6 @@ export function checkDataCommand(options: ProgramOptions): Command {
 
 async function checkData({ trust, ...flags }: CheckFlags, session: ManageSession): Promise<void> {
   const before = await readCluster(session.client.cluster, { signal: session.signal });
-  const level = Math.max(before.asked.feature_level, before.leader?.feature_level ?? 0);
-  if (level < COMPARISON_LEVEL)
-    throw new CommandError(
-      `a consistency check needs feature level ${COMPARISON_LEVEL}, but the cluster has level ${level}; upgrade all nodes, and check the level with metadctl status`,
-    );
   if (trust !== undefined && !before.voters.includes(trust))
     throw new CommandError(
       `--trust: node ${trust} is not a voter; the voters are ${before.voters.join(', ')}`,

@@ -1,5 +1,5 @@
 import { isAtOrBelow } from '@metad/kv-store';
-import { dataPathOf, ERASES_HIDDEN_LEVEL } from '@metad/kv-store/internal';
+import { dataPathOf } from '@metad/kv-store/internal';
 import type { ErasePreview } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
@@ -7,7 +7,6 @@ import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts'
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
-import { expectLevel } from '../framework/feature-level.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
   type ManageSession,
@@ -71,19 +70,15 @@ function pathOf(path: string | undefined, host: string | undefined): string {
 
 async function erase(path: string, flags: EraseFlags, session: ManageSession): Promise<void> {
   const { client, signal, output, print, show, warn } = session;
-  await expectLevel('an erase', session);
   const preview = await client.previewErase(path, { signal });
   const hidden = await findHidden(preview, session);
-  if (preview.versions === 0 && hidden?.length === 0)
+  if (preview.versions === 0 && hidden.length === 0)
     warn(`the history has no old value at ${preview.path}; check the spelling`);
   if (preview.present)
     warn(
       `${preview.path} has current values, which are not erased; to erase a secret, delete or replace it first`,
     );
-  const erasesHidden = preview.hidden?.erased ?? false;
-  const text = describe(preview, erasesHidden ? (hidden ?? []) : []);
-  const hiddenWarning = erasesHidden ? null : describeRemainingHidden(hidden);
-  if (hiddenWarning !== null) warn(hiddenWarning);
+  const text = describe(preview, hidden);
   if (flags.dry_run) return show(preview, { table: () => text, value: () => String(preview.versions) });
   if (output === 'table') print(text);
   if (!flags.yes) await confirm(`Erase ${printable(preview.path)} permanently?`, signal);
@@ -97,13 +92,9 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
     {
       version,
       unfinished: unfinishedMembers.map(({ id }) => id),
-      ...(hiddenWarning !== null && { warnings: [hiddenWarning] }),
     },
     {
-      table: () =>
-        unfinishedMembers.length === 0
-          ? `${DONE}${hiddenWarning === null ? '' : ' Hidden values were not erased.'}`
-          : describeUnfinished(unfinishedMembers, version),
+      table: () => (unfinishedMembers.length === 0 ? DONE : describeUnfinished(unfinishedMembers, version)),
       value: () => String(version),
     },
   );
@@ -124,31 +115,19 @@ function describe({ path, versions }: ErasePreview, hidden: readonly string[]): 
   return hidden.length === 0 ? old : `${old}\nThe erase also removes ${listOf(hidden)}.`;
 }
 
-function describeRemainingHidden(hidden: readonly string[] | null): string | null {
-  const advice = `delete the path with all its children first, or erase again once the cluster has feature level ${ERASES_HIDDEN_LEVEL}`;
-  if (hidden === null)
-    return `hidden values (values at a path that also has children) are not erased, and this node can't list them; ${advice}`;
-  return hidden.length === 0 ? null : `the erase leaves ${listOf(hidden)}; ${advice}`;
-}
-
 function listOf(hidden: readonly string[]): string {
   const names = [...hidden.slice(0, MAX_NAMED).map(printable), ...(hidden.length > MAX_NAMED ? ['…'] : [])];
   return `${hidden.length} hidden ${hidden.length === 1 ? 'value' : 'values'}: ${names.join(', ')}`;
 }
 
-/**
- * Returns the paths of the hidden values at and below the path, or null if there may be some that the node can't list.
- */
+/** Returns the paths of the hidden values at and below the path. */
 async function findHidden(
   { path, present }: ErasePreview,
   { client, signal }: ManageSession,
-): Promise<string[] | null> {
+): Promise<string[]> {
   if (!present) return [];
   const hidden = await client.data.hidden(path, { signal });
-  if (hidden !== null) return [...hidden.keys()].filter((one) => isAtOrBelow(one, path));
-  // The node can't list hidden values. There can be some only if the path is a branch.
-  const { leaves } = await client.data.firstLeaves(path, { pageSize: 1, signal });
-  return leaves.some(([leaf]) => leaf !== path) ? null : [];
+  return [...(hidden?.keys() ?? [])].filter((one) => isAtOrBelow(one, path));
 }
 
 /**

@@ -1,5 +1,5 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
-import { PROFILES_LEVEL, profilePathOf } from '@metad/kv-store/internal';
+import { profilePathOf } from '@metad/kv-store/internal';
 import type {
   ManagedHost,
   ManagedNetwork,
@@ -9,7 +9,6 @@ import type {
 } from '@metad/metad-api/client';
 import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { isForbidden, valueAbove } from '../data/selection.ts';
-import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 
@@ -22,7 +21,7 @@ export interface ReadScope {
   readonly hosts: boolean;
   readonly ranges: boolean;
   readonly networks: boolean;
-  /** With `optional`, a node that knows no profiles, or a credential that may not list them, gives none. */
+  /** With `optional`, a credential that may not list the profiles gets none. */
   readonly profiles: 'needed' | 'optional' | false;
   /** `owner` is the name of a host, or the path of a profile. */
   readonly wantsBootFiles: (owner: string, host?: ManagedHost) => boolean;
@@ -79,11 +78,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     nameOf: (item: Item) => string,
   ) => {
     const found = new Map<string, Item>();
-    if (
-      isWanted &&
-      (await nullIfUnsupported(consume(items, (item) => found.set(nameOf(item), item)))) === null
-    )
-      throw needsUpgrade('reading hosts, ranges and networks');
+    if (isWanted) await consume(items, (item) => found.set(nameOf(item), item));
     return found;
   };
   const readData = async () => {
@@ -105,10 +100,9 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const found = new Map<string, ManagedProfile>();
     if (!scope.profiles) return found;
     const reading = consume(client.profiles.list({ signal }), (one) => found.set(one.name, one));
-    const read = await nullIfUnsupported(reading).catch((error: unknown) => {
+    await reading.catch((error: unknown) => {
       if (scope.profiles === 'needed' || !isForbidden(error)) throw error;
     });
-    if (read === null && scope.profiles === 'needed') throw needsUpgrade('a profile', PROFILES_LEVEL);
     return found;
   };
   const readRecords = async () => {

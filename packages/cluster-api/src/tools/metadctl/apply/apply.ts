@@ -1,5 +1,4 @@
 import { statSync } from 'node:fs';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import type { WriteResult } from '@metad/metad-api/client';
 import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
@@ -12,7 +11,6 @@ import { addSections } from '../desired-state/read-sections.ts';
 import { addTable, type TableFlags } from '../desired-state/read-table.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
-import { expectFeatures } from '../framework/feature-level.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { formatReachReport } from '../framework/reach.ts';
@@ -106,8 +104,7 @@ export async function apply(
     warnings: previewWarnings,
     nodeWarnings,
     reachReport,
-  } = await previewPlan(plan, desired, flags).catch(async (error: unknown) => {
-    await explainUnknownMerge(desired, session);
+  } = await previewPlan(plan, desired, flags).catch((error: unknown) => {
     throw explainFailure(error, [], session.signal.aborted);
   });
   const { columnNotes, fixedNames } = desired;
@@ -156,16 +153,6 @@ export async function apply(
   if (flags.exit_code && places > 0)
     throw new CommandError(`the cluster differs from the files in ${plural(places, 'place')}`, EXIT.differs);
   return willWrite || changes.length === 0;
-}
-
-/** A node of release 0.7.0 calls `merge` an unknown key, as if the files were wrong. */
-async function explainUnknownMerge({ hosts, profiles }: DesiredState, session: ManageSession): Promise<void> {
-  const settings = [...profiles.values(), ...[...hosts.values()].map((host) => host.settings)];
-  if (!settings.some((one) => one?.merge)) return;
-  await expectFeatures([{ feature: 'merge', level: MERGE_LEVEL }], session).catch((error: unknown) => {
-    // A failure to read the status must not hide that of the preview.
-    if (error instanceof CommandError) throw error;
-  });
 }
 
 function warnOf(warnings: readonly string[], { warn }: ManageSession): void {

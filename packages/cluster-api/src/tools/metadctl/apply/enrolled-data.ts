@@ -3,7 +3,6 @@ import { allNetworksOf, dataPathOf, mayBeEnrolledName } from '@metad/kv-store/in
 import { plural, printable } from '../../shared/text.ts';
 import { isForbidden, matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
-import { nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
 
@@ -22,12 +21,9 @@ async function keepEnrolled(
 ): Promise<Set<string>> {
   if (spared.size === 0) return spared;
   const enrolled = new Set<string>();
-  const read = async () => {
+  try {
     for await (const host of client.hosts.list({ prefix: 'vm-', signal }))
       if (host.enrolled) enrolled.add(host.name);
-  };
-  try {
-    await nullIfUnsupported(read());
     return new Set([...spared].filter((name) => enrolled.has(name)));
   } catch (error) {
     if (!isForbidden(error)) throw error;

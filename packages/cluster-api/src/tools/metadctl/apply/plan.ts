@@ -15,7 +15,6 @@ import {
 } from '../../shared/hosts/held-networks.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts';
-import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
@@ -306,12 +305,12 @@ function planNetworks(
       late.push(...partOf(name, before, null));
       continue;
     }
-    const after = changedNetwork(present, wanted);
+    const after = { ...present, ...wanted };
     const { enroll, enrollChoices } = present;
     const addsProfile =
       after.enroll?.some((one) => !enroll?.includes(one)) ||
       after.enrollChoices?.some((one) => !enrollChoices?.includes(one));
-    const between = addsProfile ? changedNetwork(present, { ...wanted, enroll, enrollChoices }) : after;
+    const between = addsProfile ? { ...after, enroll, enrollChoices } : after;
     const first = addsProfile && networkDifferences(name, present, between).length === 0 ? before : between;
     early.push(...partOf(name, before, first));
     late.push(...partOf(name, first, after));

@@ -1,12 +1,6 @@
-import { isUnset, SESSION_MODES } from '@metad/kv-store/internal';
+import { SESSION_MODES } from '@metad/kv-store/internal';
 import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
-import type {
-  HostIdentity,
-  ManagedHost,
-  ManagedProfile,
-  ManagedRange,
-  NetworkSettings,
-} from '@metad/metad-api/client';
+import type { HostIdentity, ManagedHost, ManagedProfile, ManagedRange } from '@metad/metad-api/client';
 import { HOST_IDENTITY, MEMBER_SCHEMAS, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import {
   type HostMemberChanges,
@@ -129,20 +123,7 @@ export type HostSettings = {
   readonly [Field in keyof typeof HOST_SETTINGS]?: z.output<(typeof HOST_SETTINGS)[Field]> | undefined;
 };
 
-/** Returns the settings of a network after some changes, as the body of a write. It keeps unknown settings. */
-export function changedNetwork(before: NetworkSettings | null, changes: NetworkSettings): NetworkSettings {
-  const after = { ...before, ...changes };
-  // An older node refuses a setting of a later release (`since`), even if it is unset. So such a value is left out,
-  // unless the network has that setting already.
-  for (const [name, { since }] of NETWORK_SETTINGS)
-    if (since && before?.[name] === undefined && isUnset(after[name])) delete after[name];
-  return after;
-}
-
-/**
- * The settings of a host, also the unset ones. But a field with `since` in `HOST_MEMBERS`, which older nodes don't
- * know, is there only if it is set.
- */
+/** The settings of a host, including the unset ones, except for the fields that responses omit while they are unset. */
 export function settingsOfHost(host: ManagedHost | null) {
   return {
     networks: [...(host?.networks ?? [])],

@@ -1,15 +1,14 @@
 import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { ASSIGNMENTS_LEVEL, removeDurably, writeDurably } from '@metad/kv-store/internal';
+import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { ManagedGatewayKey, NewGateway } from '@metad/metad-api/client';
+import type { ManagedGatewayKey } from '@metad/metad-api/client';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectFeatures, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /** Says which NICs of a hypervisor are in a network. Without a bridge, `metad-gateway setup` fills it in. */
@@ -44,8 +43,6 @@ export interface AddedGateway extends ManagedGatewayKey {
   readonly createdNetworks: readonly string[];
 }
 
-const NEEDS_UPGRADE = 'gateways need feature level 6: upgrade all nodes, and see metadctl status';
-
 /** A key stores no more. A longer file works all the same. */
 const MAX_SEGMENTS = 256;
 
@@ -57,9 +54,9 @@ type Session = Pick<ManageSession, 'client' | 'signal'>;
  */
 export async function addGateway(plan: GatewayPlan, session: Session): Promise<AddedGateway> {
   const { name, file, managedBridges, expires = null } = plan;
-  if (managedBridges)
-    await expectFeatures([{ feature: '--managed-bridges', level: ASSIGNMENTS_LEVEL }], session);
-  const segments = await segmentsOf(plan, session);
+  const segments = plan.networks
+    .flatMap(({ bridge, ...rest }) => (bridge ? { ...rest, bridge } : []))
+    .slice(0, MAX_SEGMENTS);
   const isResumed = plan.resumes === true && existsSync(file);
   const publicKey = isResumed ? readPublicKey(plan) : writeNewFile(plan);
   const networks = [...new Set(plan.networks.map(({ network }) => network))];
@@ -67,27 +64,21 @@ export async function addGateway(plan: GatewayPlan, session: Session): Promise<A
   const gateway = await client.gateways
     .add(
       name,
-      { networks, publicKey, expires, ...segments, ...(managedBridges && { managedBridges }) },
+      {
+        networks,
+        publicKey,
+        expires,
+        ...(segments.length > 0 && { segments }),
+        ...(managedBridges && { managedBridges }),
+      },
       { signal },
     )
     .catch((error: unknown) => {
       // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
       if (!plan.resumes) removeDurably(file);
-      throw statusOf(error) === 404 ? new CommandError(NEEDS_UPGRADE) : error;
+      throw error;
     });
   return { ...gateway, file, createdNetworks: await createNetworks(networks, `${file} is ready`, session) };
-}
-
-/** Tells the nodes which bridges and VLANs the file takes, if they can store that. */
-async function segmentsOf(
-  { networks }: GatewayPlan,
-  { client, signal }: Session,
-): Promise<Pick<NewGateway, 'segments'>> {
-  const segments = networks
-    .flatMap(({ bridge, ...rest }) => (bridge ? { ...rest, bridge } : []))
-    .slice(0, MAX_SEGMENTS);
-  const status = segments.length > 0 ? await nullIfUnsupported(client.cluster.status({ signal })) : null;
-  return status && status.feature_level >= ASSIGNMENTS_LEVEL ? { segments } : {};
 }
 
 export function describeCreated(network: string): string {
@@ -155,7 +146,6 @@ function formatFile(plan: GatewayPlan, privateKey: string): string {
     '# To install it on the hypervisor: metad-gateway setup FILE',
     `name: ${quote(name)}`,
     `nodes: [${nodes.map((node) => quote(node)).join(', ')}]`,
-    // A gateway of release 0.6.0 refuses a file with these two.
     ...(prefer.length > 0 ? [`prefer: [${prefer.map((node) => quote(node)).join(', ')}]`] : []),
     ...(hasFixedNodes ? ['fixed_nodes: true'] : []),
     ...(managedBridges ? [`managed_bridges: [${managedBridges.map((one) => quote(one)).join(', ')}]`] : []),

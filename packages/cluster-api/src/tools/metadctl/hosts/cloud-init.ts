@@ -1,63 +1,34 @@
-import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
-import { join } from 'node:path';
 import { dataPathOf } from '@metad/kv-store/internal/host-model';
-import type { BatchPatch, BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
-import { translateNetwork } from '@metad/metad-api/internal';
+import type { BatchPatch, BootFile, ManagedHost } from '@metad/metad-api/client';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
-import { exists, type Host } from '../../shared/hosts/host.ts';
+import type { Host } from '../../shared/hosts/host.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
 import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { targetOf } from '../../shared/values.ts';
 import { type BootFiles, instanceIdIn } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { parseContent } from '../framework/document-file.ts';
-import { needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { changedMetaKeys, type MetaValues, withMetaValues } from '../framework/meta-values.ts';
 import { leavesOf } from '../framework/output.ts';
 
 // Plans the write of the boot files, such as user-data, for `--cloud-init` of `host add` and `host edit`.
 //
-// A host, the cluster's record of a machine, stores its boot files as bytes. Below feature level 3 there are no host
-// records, so the files are stored as a seed instead: a branch of the data, to which the mapping key `cloud-init`
-// leads.
+// A host stores its boot files as bytes. They replace its seed, if it has one: a branch of the data with boot files, to
+// which the mapping key `cloud-init` leads.
 
 const SEED_KEY = '/cloud-init';
-
-/**
- * Adds OpenStack's network_data.json, translated from network-config. Nodes do that by themselves for a host's boot
- * files, but not for a seed.
- */
-function withNetworkData(files: BootFiles): BootFiles {
-  const config = files.content.get('network-config');
-  if (config === undefined || files.content.has('network_data.json')) return files;
-  const { networkData = '', faults, gaps } = translateNetwork(config);
-  return {
-    ...files,
-    content: new Map([...files.content, ['network_data.json', Buffer.from(networkData)]]),
-    warnings: [...files.warnings, ...[...faults, ...gaps].map((text) => `network-config: ${text}`)],
-  };
-}
 
 function seedPathOf({ name }: Host): string {
   return `${dataPathOf(name ?? '')}${SEED_KEY}`;
 }
 
-/**
- * Adjusts a grant (the mapping and rules of an address) to new boot files. Below feature level 3, it adds the mapping
- * key of the seed. From level 3 on, it removes that key.
- */
-export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
-  const [path, present] = [seedPathOf(host), grant.mapping.get(SEED_KEY)];
-  if (files === null) return grant;
-  if (!host.isLegacyCluster) return present === path ? editGrant(grant, { path: [[SEED_KEY, null]] }) : grant;
-  if (present !== undefined) return grant;
-  // A new host needs only the key, because its rule already allows all its data.
-  if (!exists(host)) return { ...grant, mapping: new Map([...grant.mapping, [SEED_KEY, path]]) };
-  return editGrant(grant, { path: [[SEED_KEY, path]] });
+/** Removes the mapping key of the seed from a grant (the mapping and rules of an address) if there are new boot files. */
+export function withoutSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
+  if (files === null || grant.mapping.get(SEED_KEY) !== seedPathOf(host)) return grant;
+  return editGrant(grant, { path: [[SEED_KEY, null]] });
 }
 
 /**
@@ -80,12 +51,6 @@ export async function planBoot(
   const state = await client.data.get(path, { signal });
   const seed = new Map(state.found ? leavesOf(state.value) : []);
   const inSeed = (below: string) => ({ kind: 'data', place: path + below }) as const;
-  if (host.isLegacyCluster) {
-    const complete = withNetworkData(files);
-    const value = seedOf(complete, host, exists(host) ? seed.get('/meta-data/instance-id') : undefined);
-    const differences = differencesBetween(seed, new Map(leavesOf(value)), inSeed);
-    return { differences, warnings: complete.warnings, operations: [{ post: target, value }] };
-  }
   return {
     ...change,
     differences: [...change.differences, ...differencesBetween(seed, new Map(), inSeed)],
@@ -179,26 +144,4 @@ function keepInstanceId({ name, instanceId }: ManagedHost, kept: StoredFiles): B
 
 function summaryOf(bytes: Uint8Array): string {
   return `${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 16)}`;
-}
-
-/** Builds the seed for the files. The default instance id is the host's name, so that metadctl 0.2.0 keeps that id. */
-function seedOf(files: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
-  const { source: folder, content } = files;
-  if (files.keepsOtherFiles) throw needsUpgrade('--cloud-init with a single file');
-  const texts = [...content].map(([name, bytes]) => {
-    if (isUtf8(bytes)) return [name, bytes.toString()];
-    throw needsUpgrade(`${join(folder, name)} is not UTF-8 text, and a binary file`);
-  });
-  const name = host.name ?? '';
-  const given = parseMetaData(content.get('meta-data')?.toString() ?? '', join(folder, 'meta-data'));
-  return {
-    ...Object.fromEntries(texts),
-    'meta-data': { 'instance-id': instanceId ?? name, 'local-hostname': name, ...given },
-  };
-}
-
-function parseMetaData(text: string, file: string): MetadataTree {
-  const document: MetadataValue = text.trim() === '' ? {} : parseContent(text, file);
-  if (typeof document === 'object') return document;
-  throw new CommandError(`${file} must be YAML with lines such as "instance-id: i-1"`);
 }

@@ -1,6 +1,5 @@
 import type { HostCondition, HostListOptions, ManagedHost } from '@metad/metad-api/client';
 import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
-import type { Grant, Target } from '../../shared/grant.ts';
 import { vmNameOf } from '../../shared/hosts/conditions.ts';
 import {
   type AddressGrant,
@@ -8,17 +7,14 @@ import {
   type Host,
   hostOf,
   missingHost,
-  nameIn,
   readAddressWithoutHost,
 } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { needsUpgrade, nullIfUnsupported, unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 // Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
-// cluster's record of a machine. An `AddressGrant` is an address with its grant (its mapping and access rules). Below
-// feature level 3 there are no host records, so a host is put together from the mappings that lead to /nodes/NAME.
+// cluster's record of a machine. An `AddressGrant` is an address with its grant (its mapping and access rules).
 
 /**
  * The host that an argument refers to. If the argument was an address, `addressGrants` has only that address. Otherwise
@@ -55,17 +51,12 @@ export async function selectHost(
   if (address !== null) return selectAddress(address, session);
   const hostByName = await readHost(text, session);
   // The ids that the cluster gives to hosts start with `h-`.
-  const mayBeId = !exists(hostByName) && !hostByName.isLegacyCluster && text.startsWith('h-');
+  const mayBeId = !exists(hostByName) && text.startsWith('h-');
   const host = mayBeId ? await findHost({ id: text }, session) : hostByName;
   if (host !== null && exists(host)) return { host, addressGrants: host.addressGrants, isByAddress: false };
-  const mac = hostByName.isLegacyCluster ? null : clientInAnySpelling(text);
-  try {
-    if (mac !== null) return await selectAddress(mac, session);
-  } catch (error) {
-    // The node's release has no MAC addresses, so the text can only be a name.
-    if (!(error instanceof CommandError)) throw error;
-  }
-  const named = hostByName.isLegacyCluster ? [] : await findByVmName(text, session);
+  const mac = clientInAnySpelling(text);
+  if (mac !== null) return selectAddress(mac, session);
+  const named = await findByVmName(text, session);
   // A VM that is unreported or transient may be deleted, and a new one may have its name.
   const [only, ...others] = named.filter(
     ({ condition }) => condition?.vm?.own && condition.code !== 'transient',
@@ -147,56 +138,16 @@ async function findHost(filter: HostListOptions, { client, signal }: ManageSessi
 }
 
 /** Reads a host by its name. For an unknown name, it returns a host for which `exists` is false. */
-export async function readHost(name: string, session: ManageSession): Promise<Host> {
-  const { client, signal } = session;
-  // This uses the list of hosts, because a read by name returns 404 both for a missing host and on a node whose release
-  // has no hosts.
-  const page = await nullIfUnsupported(client.hosts.page({ prefix: name, pageSize: 1, signal }));
-  if (page === null) return readHostBelowLevel3(name, session);
-  const [record] = page.items;
-  return record?.name === name ? hostOf(record, page.version) : missingHost(name);
+export async function readHost(name: string, { client, signal }: ManageSession): Promise<Host> {
+  // Unlike a read by name, the list accepts any text.
+  const { items, version } = await client.hosts.page({ prefix: name, pageSize: 1, signal });
+  return items[0]?.name === name ? hostOf(items[0], version) : missingHost(name);
 }
 
-/**
- * Returns the host that has an address. If there is none, as always below feature level 3, the result has only this
- * address.
- */
+/** Returns the host that has an address. If there is none, the result has only this address. */
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
-  const { client, signal } = session;
-  const page = await nullIfUnsupported(
-    unlessMacsAreUnknown(address, client.hosts.page({ address, pageSize: 1, signal })),
+  return (
+    (await findHost({ address }, session)) ??
+    readAddressWithoutHost(address, { isLegacyCluster: false }, session)
   );
-  // `ADDRESS@NETWORK` is an address outside the default network, and networks need feature level 3.
-  if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
-  const record = page?.items[0];
-  if (page !== null && record !== undefined) return hostOf(record, page.version);
-  return readAddressWithoutHost(address, { isLegacyCluster: page === null }, session);
-}
-
-/** Puts a host together from its mappings, for a cluster below feature level 3. */
-async function readHostBelowLevel3(name: string, session: ManageSession): Promise<Host> {
-  const parts: Host[] = [];
-  for (const [address, mapping] of await readMappings(session))
-    if (nameIn(mapping) === name)
-      parts.push(await readAddressWithoutHost(address, { isLegacyCluster: true }, session));
-  return {
-    name,
-    addressGrants: parts.flatMap(({ addressGrants }) => addressGrants),
-    record: null,
-    isLegacyCluster: true,
-    conditions: parts.flatMap(({ conditions }) => conditions),
-  };
-}
-
-/** Downloads the mappings of the default network, by address. Below feature level 3 there is no index of names. */
-export async function readMappings({
-  client,
-  signal,
-}: ManageSession): Promise<Map<string, Grant['mapping']>> {
-  const mappings = new Map<string, Map<string, Target>>();
-  for await (const [path, target] of client.mapping.leaves('/', { signal })) {
-    const [, address = '', key = ''] = /^\/([^/]+)(.*)$/s.exec(path) ?? [];
-    mappings.set(address, (mappings.get(address) ?? new Map<string, Target>()).set(key, target));
-  }
-  return mappings;
 }

@@ -1,6 +1,6 @@
 import { canonicalPath } from '@metad/kv-store';
 import { type Command, InvalidArgumentError } from 'commander';
-import { type GrantFlags, type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
+import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 
 export const REMOVE_RULE = [
   '--remove_rule <path>',
@@ -30,11 +30,6 @@ export function addGrantOptions(command: Command): Command {
       'Add an access rule that forbids reading this path and the data below it (repeatable)',
       collectPaths,
     );
-}
-
-/** Whether a `--path` merges several paths into one key. */
-export function hasLayers({ path = [] }: GrantFlags): boolean {
-  return path.some(([, target]) => Array.isArray(target));
 }
 
 function collectPaths(path: string, others: readonly string[] = []): string[] {

@@ -11,7 +11,7 @@ import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
-import { planBoot, withSeedKey } from './cloud-init.ts';
+import { planBoot, withoutSeedKey } from './cloud-init.ts';
 import { describeLabel, readHost } from './find-host.ts';
 import {
   addHostOptions,
@@ -66,14 +66,14 @@ async function planAddition(
 ): Promise<PlannedWrite> {
   const before = await readHost(name, session);
   expectUsable(flags, before);
-  await expectMerge(flags, session);
+  expectMerge(flags);
   expectSameTenant(flags, before);
   const profiles = await readProfiles(flags.profile, session);
   const hostHasAddress = (address: string) => before.addressGrants.some((one) => one.address === address);
   const newAddresses = addresses.filter((address) => !flags.take_over || !hostHasAddress(address));
   const owners = await readOwners(newAddresses, flags, session);
   // A grant is the mapping and the access rules of an address. The flags change the grants of all addresses.
-  const edit = (grant: Grant) => editGrant(withSeedKey(grant, before, files), flags);
+  const edit = (grant: Grant) => editGrant(withoutSeedKey(grant, before, files), flags);
   // A host without any grant starts with the default: it may read its own data. Otherwise a new address starts with the
   // grant that the cluster would give it.
   const hasNoGrant = before.addressGrants.length === 0 && isEmpty(firstGrant(before));
@@ -109,7 +109,7 @@ async function planAddition(
     ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),
     ...(await warningsOfEmptyBoot(bare, 'to avoid this, pass --cloud-init when you run host add', session)),
   ];
-  const label = before.record === null && !before.isLegacyCluster && (await describeLabel(name, session));
+  const label = before.record === null && (await describeLabel(name, session));
   if (label) warnings.push(`${name} is a new host, although ${label}`);
   if (grantsDiffer(addressGrants))
     warnings.push(

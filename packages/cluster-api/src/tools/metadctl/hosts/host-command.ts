@@ -5,7 +5,6 @@ import { refusalText } from '../../shared/error-texts.ts';
 import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectLevel, unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import {
   type ManageSession,
@@ -56,12 +55,6 @@ interface AddressFlags {
   readonly dry_run?: true;
 }
 
-/** A command, and the host that it was given. */
-interface Call {
-  readonly command: string;
-  readonly name: string;
-}
-
 function addressCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .argument('<host>', 'Name of the host')
@@ -83,21 +76,12 @@ function bindCommand(options: ProgramOptions): Command {
       withClient(command, options, (session) => {
         const takeOver = flags.take_over ?? false;
         if (flags.dry_run)
-          return dryRun(
-            { command: 'host bind', name },
-            { put: targetFor(name, address), value: { takeOver } },
-            session,
-          );
+          return dryRun(name, { put: targetFor(name, address), value: { takeOver } }, session);
         const binding = session.client.hosts.bind(name, address, {
           takeOver: flags.take_over,
           signal: session.signal,
         });
-        return report(
-          { command: 'host bind', name },
-          unlessMacsAreUnknown(address, binding),
-          `${printable(name)} has ${address}.`,
-          session,
-        );
+        return report(name, binding, `${printable(name)} has ${address}.`, session);
       }),
     );
 }
@@ -108,15 +92,9 @@ function releaseCommand(options: ProgramOptions): Command {
     'Remove an address from a host, if the host still has that address. The host itself is kept.',
   ).action((name: string, address: string, flags: AddressFlags, command: Command) =>
     withClient(command, options, (session) => {
-      if (flags.dry_run)
-        return dryRun({ command: 'host release', name }, { delete: targetFor(name, address) }, session);
+      if (flags.dry_run) return dryRun(name, { delete: targetFor(name, address) }, session);
       const release = session.client.hosts.release(name, address, { signal: session.signal });
-      return report(
-        { command: 'host release', name },
-        release,
-        `${printable(name)} does not have ${address} now.`,
-        session,
-      );
+      return report(name, release, `${printable(name)} does not have ${address} now.`, session);
     }),
   );
 }
@@ -125,9 +103,9 @@ function targetFor(name: string, address: string): string {
   return `/v1/hosts/${encodeURIComponent(name.toWellFormed())}/addresses/${encodeURIComponent(address)}`;
 }
 
-async function dryRun(call: Call, operation: BatchOperation, session: ManageSession): Promise<void> {
+async function dryRun(name: string, operation: BatchOperation, session: ManageSession): Promise<void> {
   const asking = session.client.dryRun.batch({ do: [operation] }, { signal: session.signal, reach: true });
-  const { preview, warnings } = await withAdvice(call, awaitPreview(asking, { dry_run: true }), session);
+  const { preview, warnings } = await withAdvice(name, awaitPreview(asking, { dry_run: true }), session);
   const changes = differencesIn(preview?.changes ?? [], preview?.records);
   const reachReport = reachReportOf(preview);
   const listed =
@@ -149,12 +127,12 @@ async function dryRun(call: Call, operation: BatchOperation, session: ManageSess
 }
 
 async function report(
-  call: Call,
+  name: string,
   writing: Promise<WriteResult>,
   text: string,
   session: ManageSession,
 ): Promise<void> {
-  const { version, warnings = [] } = await withAdvice(call, writing, session);
+  const { version, warnings = [] } = await withAdvice(name, writing, session);
   warnings.forEach(session.warn);
   session.show(
     { version, ...(warnings.length > 0 && { warnings }) },
@@ -163,14 +141,10 @@ async function report(
 }
 
 /** Turns a 404 or 409 of `bind` or `release` into a CommandError that says what to do. */
-function withAdvice<T>({ command, name }: Call, asking: Promise<T>, session: ManageSession): Promise<T> {
+function withAdvice<T>(name: string, asking: Promise<T>, session: ManageSession): Promise<T> {
   return asking.catch(async (error: unknown) => {
     const status = statusOf(error);
     if (!(error instanceof Error) || (status !== 404 && status !== 409)) throw error;
-    // A cluster below feature level 3 responds with the same statuses, so that cause is checked first.
-    await expectLevel(command, session).catch((other: unknown) => {
-      if (statusOf(other) !== 403) throw other;
-    });
     const message = printable(
       refusalText(error, { takeOver: 'release the address first, or reassign it with --take-over' }),
     );

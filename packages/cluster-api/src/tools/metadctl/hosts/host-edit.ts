@@ -11,7 +11,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { changedValuesAdder } from './changed-values.ts';
-import { planBoot, withSeedKey } from './cloud-init.ts';
+import { planBoot, withoutSeedKey } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
 import {
@@ -123,15 +123,15 @@ async function planEdit(
 ): Promise<PlannedWrite> {
   const { host: before } = selected;
   expectUsable(flags, before);
-  await expectMerge(flags, session);
+  expectMerge(flags);
   const copiedGrant = grantToCopy(selected, flags.like);
-  const edit = (grant: Grant) => editGrant(withSeedKey(copiedGrant ?? grant, before, files), flags);
+  const edit = (grant: Grant) => editGrant(withoutSeedKey(copiedGrant ?? grant, before, files), flags);
   const replaced = replacedBy(selected, flags.address);
   const address = newAddress(replaced, flags.address);
   const addressGrants: AddressGrant[] = before.addressGrants.map((one) =>
     selected.addressGrants.includes(one)
       ? { address: (replaced.addressGrants.includes(one) ? address : null) ?? one.address, ...edit(one) }
-      : { address: one.address, ...withSeedKey(one, before, files) },
+      : { address: one.address, ...withoutSeedKey(one, before, files) },
   );
   if (replaced.addressGrants.length === 0 && address !== null)
     addressGrants.push({ address, ...edit(grantForNewAddress(before, networkNameOf(address))) });

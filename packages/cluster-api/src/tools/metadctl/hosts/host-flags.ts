@@ -1,4 +1,4 @@
-import { byKind, MAX_HOST_ADDRESSES, MERGE_LEVEL, networkNameOf } from '@metad/kv-store/internal';
+import { byKind, MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
@@ -9,13 +9,12 @@ import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { expectFeatures, needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
 import { withHyphens } from '../framework/option-spelling.ts';
 import type { WriteFlags } from '../framework/write.ts';
 import { readOwner } from './find-host.ts';
-import { addGrantOptions, hasLayers } from './grant-flags.ts';
+import { addGrantOptions } from './grant-flags.ts';
 
 /** The options that `host add` and `host edit` share. Each of `HOST_MEMBERS` has one, too. */
 export interface HostFlags extends WriteFlags, GrantFlags {
@@ -75,14 +74,10 @@ export function noMergeOption(): Option {
   });
 }
 
-/** Throws a CommandError if the cluster is too old for `--merge`. An old node would only call the field unknown. */
-export async function expectMerge(
-  { merge, no_merge }: Pick<HostFlags, 'merge' | 'no_merge'>,
-  session: ManageSession,
-): Promise<void> {
+/** Refuses `--merge` together with `--no-merge`. */
+export function expectMerge({ merge, no_merge }: Pick<HostFlags, 'merge' | 'no_merge'>): void {
   // Commander's `conflicts` would also refuse the value that `--no-merge` implies.
   if (merge && no_merge) throw new CommandError('give either --merge or --no-merge', EXIT.usage);
-  if (merge) await expectFeatures([{ feature: '--merge', level: MERGE_LEVEL }], session);
 }
 
 export function addHostOptions(command: Command): Command {
@@ -169,18 +164,13 @@ export function settingsOf(
     networkNameOf,
   );
   const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
-  // Only a change is sent, because a node up to release 0.6.0 refuses the field `profiles`.
-  const profiles = flags.profile?.join() === (record?.profiles ?? []).join() ? undefined : flags.profile;
-  return { ...members, networks, profiles, identity: identityOf(flags, record) };
+  return { ...members, networks, profiles: flags.profile, identity: identityOf(flags, record) };
 }
 
-/**
- * Throws a CommandError if a flag needs a host record and there can be none: below feature level 3, or for an address
- * without a host.
- */
-export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressGrants }: Host): void {
+/** Throws a CommandError if a flag needs a host record, but the address belongs to no host. */
+export function expectUsable(flags: HostFlags, { name, addressGrants }: Host): void {
   const ofMembers = HOST_MEMBERS.map(([, member]) => member.flag.slice(2));
-  const flag = [
+  const unusable = [
     ...ofMembers,
     'network',
     'profile',
@@ -190,10 +180,8 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressG
     'remove_identity',
     'remove_file',
     'take_over',
+    'cloud_init',
   ].find((one) => Reflect.get(flags, one) !== undefined);
-  if (isLegacyCluster && flag !== undefined) throw needsUpgrade(withHyphens(`--${flag}`));
-  if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
-  const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');
   if (name !== null || unusable === undefined) return;
   const address = addressGrants[0]?.address;
   throw new CommandError(
@@ -219,14 +207,13 @@ export async function readOwners(
   return owners;
 }
 
-function addressTakenError(address: string, { name, isLegacyCluster }: Host): CommandError {
+function addressTakenError(address: string, { name }: Host): CommandError {
   const fault =
     name === null
       ? `${address} already has a mapping or rules`
       : `${address} already belongs to ${printable(name)}`;
-  const takeOver = isLegacyCluster ? '' : ', take it with --take-over';
   return new CommandError(
-    `${fault}; change it with metadctl host edit ${address}${takeOver}, or remove it with metadctl host remove ${address}`,
+    `${fault}; change it with metadctl host edit ${address}, take it with --take-over, or remove it with metadctl host remove ${address}`,
     EXIT.conflict,
   );
 }

@@ -1,17 +1,16 @@
 import { canonicalPath } from '@metad/kv-store';
-import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal';
 import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
 import { guestNameOf, REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
 import { conditionLabel, vmNameOf } from '../../shared/hosts/conditions.ts';
 import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
-import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
+import { type AddressGrant, firstGrant, type Host, hostOf } from '../../shared/hosts/host.ts';
 import { describeReboot } from '../../shared/reboots.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfileName } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import { Listing, parseLimit } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -19,8 +18,6 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
-import { withHyphens } from '../framework/option-spelling.ts';
-import { readMappings } from './find-host.ts';
 import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
 import { documentsOf } from './host-show.ts';
 import { readExistingProfile } from './profiles.ts';
@@ -136,7 +133,7 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
 
 /**
  * Warns of the hosts whose reboot risk is unknown. Otherwise `--reboot at-risk` would suggest that all hosts are safe
- * while no gateway reports, or on a node of release 0.6.0.
+ * while no gateway reports.
  */
 async function warnOfUnknown(flags: ListFlags, session: ManageSession): Promise<void> {
   // The node does not support some of the filters, so the hosts are counted here, up to about a page. The list has already warned of
@@ -226,24 +223,21 @@ async function readPage(
     const page = await client.clients.page({ macs: true, cursor, pageSize, signal });
     const addressGrants = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
     return {
-      hosts: inNetwork(addressGrants, network).map((one) => singleAddressHost(null, one)),
+      hosts: inNetwork(addressGrants, network).map(addressWithoutHost),
       next: page.cursor === null ? null : { list, cursor: page.cursor },
     };
   }
-  const page = await nullIfUnsupported(
-    client.hosts.page({
-      prefix,
-      search,
-      network,
-      profile,
-      instanceId,
-      conditions: true,
-      cursor,
-      pageSize,
-      signal,
-    }),
-  );
-  if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };
+  const page = await client.hosts.page({
+    prefix,
+    search,
+    network,
+    profile,
+    instanceId,
+    conditions: true,
+    cursor,
+    pageSize,
+    signal,
+  });
   const hosts = page.items.map((record) => hostOf(record, page.version));
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
   const listsAddressesWithoutHost =
@@ -281,39 +275,13 @@ async function readPageWithStates(
     hosts: page.hosts
       .filter((host) => host.name.startsWith(prefix) && (instanceId ?? host.instanceId) === host.instanceId)
       .filter(({ profiles }) => profile === undefined || profiles?.includes(profile))
-      // A node of release 0.6.0 ignores that filter.
-      .filter(({ vm }) => reboot === undefined || reboot === (vm?.reboot ?? 'unknown'))
       .map((host) => hostOf(host, client.version)),
     next: page.cursor === null ? null : { list: 'hosts', cursor: page.cursor },
   };
 }
 
-/**
- * Lists the hosts of a cluster below feature level 3, which has no host records. All mappings and rules are read at
- * once.
- */
-async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): Promise<Host[]> {
-  const flag = (['search', 'instance_id', 'limit', 'cursor'] as const).find(
-    (one) => flags[one] !== undefined,
-  );
-  if (flag !== undefined) throw needsUpgrade(withHyphens(`--${flag}`));
-  if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
-  const mappings = await readMappings(session);
-  const { rules } = await session.client.rules.get({ signal: session.signal });
-  const { compare } = new Intl.Collator('en', { numeric: true });
-  const orderOf = ({ name, addressGrants }: Host) =>
-    `${name === null ? 1 : 0} ${name ?? ''} ${addressGrants[0]?.address}`;
-  return [...new Set([...mappings.keys(), ...Object.keys(rules)])]
-    .map((address) => {
-      const mapping = mappings.get(address) ?? new Map<string, string>();
-      return singleAddressHost(nameIn(mapping), { address, mapping, rules: rules[address] ?? null });
-    })
-    .filter(({ name }) => flags.prefix === undefined || name?.startsWith(flags.prefix))
-    .sort((a, b) => compare(orderOf(a), orderOf(b)));
-}
-
-function singleAddressHost(name: string | null, grant: AddressGrant): Host {
-  return { name, addressGrants: [grant], record: null, isLegacyCluster: false, conditions: [] };
+function addressWithoutHost(grant: AddressGrant): Host {
+  return { name: null, addressGrants: [grant], record: null, isLegacyCluster: false, conditions: [] };
 }
 
 function inNetwork(

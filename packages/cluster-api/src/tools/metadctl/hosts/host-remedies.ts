@@ -1,4 +1,4 @@
-import { isMacClient, REATTACH_LEVEL } from '@metad/kv-store/internal';
+import { isMacClient } from '@metad/kv-store/internal';
 import { UUID } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { recordDifferences } from '../../shared/differences.ts';
@@ -6,7 +6,6 @@ import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { collect, parseAddress } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectFeatures } from '../framework/feature-level.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -29,10 +28,6 @@ export function enrollCommand(options: ProgramOptions): Command {
         const { version, warnings = [] } = await session.client.hosts
           .enroll(nic, { signal: session.signal })
           .catch((error: unknown) => {
-            if (statusOf(error) === 404)
-              throw new CommandError(
-                'the node that responded runs a release that is too old for host enroll; upgrade that node',
-              );
             throw error instanceof Error && statusOf(error) === 409
               ? new CommandError(printable(error.message), EXIT.conflict)
               : error;
@@ -72,7 +67,6 @@ async function planReattach(
   { uuid, nics }: { readonly uuid: string; readonly nics: readonly string[] },
   session: ManageSession,
 ): Promise<PlannedWrite> {
-  await expectFeatures([{ feature: 'host reattach', level: REATTACH_LEVEL }], session);
   const { record, conditions } = (await selectExistingHost(text, session)).host;
   if (!record?.enrolled)
     throw new CommandError(

@@ -10,7 +10,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { leavesOf } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
-import { HOST_ARGUMENT, readHost, type SelectedHost, selectExistingHost } from './find-host.ts';
+import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './find-host.ts';
 
 interface RemoveFlags extends WriteFlags {
   readonly data?: true;
@@ -72,12 +72,9 @@ async function expectNoReaders(
   { host, addressGrants }: SelectedHost,
   session: ManageSession,
 ): Promise<void> {
-  const readers = (host.isLegacyCluster ? await readHost(name, session) : host).addressGrants.map(
-    (one) => one.address,
-  );
-  if (!host.isLegacyCluster)
-    for await (const unnamed of session.client.clients.list({ macs: true, signal: session.signal }))
-      if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
+  const readers = host.addressGrants.map((one) => one.address);
+  for await (const unnamed of session.client.clients.list({ macs: true, signal: session.signal }))
+    if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
   const others = readers.filter((address) => !addressGrants.some((one) => one.address === address));
   if (others.length === 0) return;
   const list = others.slice(0, MAX_NAMED_READERS).join(', ');

@@ -7,7 +7,6 @@ import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { printable } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { expectLevel } from '../framework/feature-level.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
   type ManageSession,
@@ -142,7 +141,6 @@ function knownHostsCommand(options: ProgramOptions): Command {
     .action((texts: string[], { network }: { network?: string }, command: Command) =>
       withClient(command, options, async (session) => {
         const entries: KnownHost[] = [];
-        await expectLevel('a report', session);
         if (texts.length === 0)
           for await (const report of session.client.reports.list({ signal: session.signal }))
             entries.push(...knownHostsOf(report, network));
@@ -188,7 +186,6 @@ function knownHostsOf(
 }
 
 async function nameOf(text: string, session: ManageSession, how?: typeof OR_BY_VM): Promise<string> {
-  await expectLevel('a report', session);
   const { name } = (await selectExistingHost(text, session, how)).host;
   if (name === null) throw new CommandError(`${text} belongs to no host`, EXIT.notFound);
   return name;

@@ -1,24 +1,11 @@
-import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 const MAX_NAMED = 20;
 
-/**
- * Reads enough profiles for `describeMissing`. Throws a CommandError if the node's release has no profiles; some
- * callers need only this check.
- */
-export async function firstProfiles({ client, signal }: ManageSession): Promise<readonly ManagedProfile[]> {
-  const page = await nullIfUnsupported(client.profiles.page({ pageSize: MAX_NAMED + 1, signal }));
-  if (page === null) throw needsUpgrade('a profile', PROFILES_LEVEL);
-  return page.items;
-}
-
 export async function allProfiles(session: ManageSession): Promise<ManagedProfile[]> {
-  await firstProfiles(session);
   const profiles: ManagedProfile[] = [];
   for await (const one of session.client.profiles.list({ signal: session.signal })) profiles.push(one);
   return profiles;
@@ -28,7 +15,8 @@ export async function allProfiles(session: ManageSession): Promise<ManagedProfil
 export async function readExistingProfile(name: string, session: ManageSession) {
   const state = await session.client.profiles.get(name, { signal: session.signal });
   if (state.found) return state;
-  const names = (await firstProfiles(session)).map((one) => one.name);
+  const { items } = await session.client.profiles.page({ pageSize: MAX_NAMED + 1, signal: session.signal });
+  const names = items.map((one) => one.name);
   throw new CommandError(describeMissing(name, names), EXIT.notFound);
 }
 

@@ -3,7 +3,6 @@ import { joinPlans } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
 import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
@@ -75,10 +74,7 @@ async function findMatching(
   const hosts: Host[] = [];
   let cursor: string | null = null;
   do {
-    const page: Awaited<ReturnType<typeof client.hosts.page>> | null = await nullIfUnsupported(
-      client.hosts.page({ prefix, cursor, pageSize: MAX_EDITED_HOSTS, signal }),
-    );
-    if (page === null) throw needsUpgrade('selecting hosts by a prefix or a tenant');
+    const page = await client.hosts.page({ prefix, cursor, pageSize: MAX_EDITED_HOSTS, signal });
     for (const record of page.items)
       if (tenant === undefined || record.tenant === tenant) hosts.push(hostOf(record, page.version));
     if (hosts.length > MAX_EDITED_HOSTS) throw tooMany();

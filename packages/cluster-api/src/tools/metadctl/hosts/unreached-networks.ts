@@ -1,6 +1,5 @@
 import { DEFAULT_NETWORK, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { printable } from '../../shared/text.ts';
-import { unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /**
@@ -54,7 +53,6 @@ function adviceFor(network: string): string {
 
 async function isUnreached(ip: string, { client, signal }: ManageSession): Promise<boolean> {
   // This path shows no data, so the response is cheap.
-  const asking = client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
-  const { refusals = [] } = await unlessMacsAreUnknown(ip, asking);
+  const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
   return refusals.some(({ cause, certain }) => cause === 'network' && certain);
 }

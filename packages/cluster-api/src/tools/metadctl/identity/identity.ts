@@ -5,7 +5,6 @@ import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
-import { expectLevel } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -234,7 +233,6 @@ function showDone(version: number, text: string, { show }: ManageSession): void 
 }
 
 async function readState(session: ManageSession): Promise<IdentityState> {
-  await expectLevel('identity', session);
   return await session.client.identity.get({ signal: session.signal });
 }
 

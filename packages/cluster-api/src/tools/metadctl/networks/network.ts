@@ -1,4 +1,4 @@
-import { DEFAULT_NETWORK, ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
 import {
@@ -11,10 +11,9 @@ import {
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
-import { COUNT, changedNetwork } from '../desired-state/setting-schemas.ts';
+import { COUNT } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectFeatures, expectLevel } from '../framework/feature-level.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -36,6 +35,7 @@ const NETWORK = [
 ] as const;
 /** The list of proxies can be long, so it comes last. */
 const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => Number(a === 'proxies') - Number(b === 'proxies'));
+const ENROLLMENT_COLUMNS = ['enroll', 'enrollChoices', 'enrollLimit', 'enrollFqdn', 'tenant'];
 /** The words of flags that stand for another value. */
 const FLAG_VALUES: Record<string, boolean | null> = { true: true, false: false, none: null, default: null };
 
@@ -89,12 +89,7 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
       others[setting] =
         type !== 'text' && typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
   }
-  const needs = NETWORK_SETTINGS.flatMap(([setting, { since }]) =>
-    since && since.level >= ENROLLMENT_LEVEL && setting in others ? since : [],
-  );
-  // Otherwise the user would be told of a missing profile, or of an unknown key.
-  await expectFeatures(needs, session);
-  const after = changedNetwork(before, { proxies, ...others });
+  const after = { ...before, proxies, ...others };
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
   const wouldBeEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
@@ -151,7 +146,6 @@ function listCommand(options: ProgramOptions): Command {
     )
     .action((flags: { readonly all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
-        await expectLevel('a network', session);
         const networks = new Map<string, ManagedNetwork>();
         // Scripts pass the names to commands that need settings, so they get the others only on request.
         if (flags.all || session.output === 'table')
@@ -169,15 +163,9 @@ function listCommand(options: ProgramOptions): Command {
     );
 }
 
-/** Returns no networks for an older node, which does not count their hosts. */
 async function networksWithHosts({ client, signal }: ManageSession): Promise<string[]> {
-  try {
-    const { networks } = await client.fleet.counts({ signal });
-    return networks.filter(({ hosts }) => hosts > 0).map(({ name }) => name);
-  } catch (error) {
-    if (statusOf(error) === 404) return [];
-    throw error;
-  }
+  const { networks } = await client.fleet.counts({ signal });
+  return networks.filter(({ hosts }) => hosts > 0).map(({ name }) => name);
 }
 
 function showCommand(options: ProgramOptions): Command {
@@ -197,7 +185,6 @@ async function readNetwork(
   name: string,
   session: ManageSession,
 ): Promise<{ readonly settings: NetworkSettings | null; readonly version: number }> {
-  await expectLevel('a network', session);
   const state = await session.client.networks.get(name, { signal: session.signal });
   if (!state.found) return { settings: null, version: state.version };
   const { name: _, ...settings } = state.value;
@@ -211,7 +198,7 @@ function noSettings(name: string): CommandError {
 /** Returns the headings and the rows. A column of enrollment is there only if a network has that setting. */
 function tableOf(networks: readonly ManagedNetwork[]): string[][] {
   const columns = COLUMNS.filter(
-    ([name, { since }]) => (since?.level ?? 0) < ENROLLMENT_LEVEL || networks.some((one) => name in one),
+    ([name]) => !ENROLLMENT_COLUMNS.includes(name) || networks.some((one) => name in one),
   );
   const headings = columns.map(
     ([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase(),

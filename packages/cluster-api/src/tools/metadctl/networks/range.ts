@@ -5,7 +5,6 @@ import { planRange, type Range } from '../../shared/hosts/range-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { parseNetwork, parseRange } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { expectLevel } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -82,7 +81,6 @@ function newGrant(flags: GrantFlags): Grant {
 }
 
 async function readRange(range: string, session: ManageSession): Promise<Range> {
-  await expectLevel('a range', session);
   const state = await session.client.ranges.get(range, { signal: session.signal });
   return { range, grant: state.found ? grantOf(state.value) : null, version: state.version };
 }
@@ -97,7 +95,6 @@ function listCommand(options: ProgramOptions): Command {
     .option('--network <network>', 'List only the IP ranges in this network', parseNetwork)
     .action(({ network }: { network?: string }, command: Command) =>
       withClient(command, options, async (session) => {
-        await expectLevel('a range', session);
         const listing = new Listing(session, ['RANGE', ...GRANT_HEADINGS]);
         let cursor: string | null | undefined;
         while (cursor !== null && !session.isOutputClosed()) {

@@ -31,7 +31,7 @@ import {
   noMergeOption,
   REMOVE_FILE_OPTION,
 } from '../hosts/host-flags.ts';
-import { allProfiles, firstProfiles, readExistingProfile } from '../hosts/profiles.ts';
+import { allProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
 interface SetFlags
   extends WriteFlags,
@@ -102,8 +102,7 @@ async function planSet(
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
   const state = await client.profiles.get(name, { signal });
-  if (!state.found) await firstProfiles(session);
-  await expectMerge({ merge, no_merge }, session);
+  expectMerge({ merge, no_merge });
   const [before, path] = [state.found ? state.value : null, profilePathOf(name)];
   const wanted = files || removes ? { ...files, removes } : null;
   const stored = await readStoredFiles(path, wanted ? before?.files : [], session);
