@@ -32,7 +32,8 @@ export class BodyBuilder {
   /** Returns the body in the form that is cheapest to send. A small body is a string, which shares nothing. */
   finish(): Body {
     if (this.length >= MIN_SHARED_BYTES) return this.buffers();
-    return this.#pieces.length === 0 ? this.#text : this.#pieces.join('') + this.#text;
+    // A piece can end within a character.
+    return this.#pieces.length === 0 ? this.#text : Buffer.concat(this.#pieces).toString() + this.#text;
   }
 
   buffers(): readonly Buffer[] {
