@@ -109,18 +109,30 @@ test('an undo that would give such a VM the host is refused, even if it leaves t
   expect(await hostsOf(COPY)).toEqual([null]);
 });
 
-test('a network does not pass to another tenant while the VMs of one of its gateways are unknown', async () => {
-  const { cluster } = await withVmsOfRed();
-  await cluster.addKey('hv2', null, ['red']);
-  cluster.replica.applyAll([writeOf([{ type: 'setSettings', settings: [gatewayFlag('heard', 'hv2', 1)] }])]);
-  const response = await cluster.manage('PUT', NETWORK, { tenant: 'blue' });
-  expect([response.status, await response.text()]).toEqual([
-    409,
-    expect.stringMatching(/unknown on the gateways hv2;.*metadctl gateway mute/),
-  ]);
-  await cluster.write('PUT', '/v1/gateway-status/hv2', { off: true });
-  await cluster.write('PUT', NETWORK, { tenant: 'blue' });
-});
+test.for<{ change: string; first?: 'DELETE'; method: 'PUT' | 'DELETE'; body?: object }>([
+  { change: 'pass to another tenant', method: 'PUT', body: { tenant: 'blue' } },
+  { change: 'lose its tenant', method: 'DELETE' },
+  { change: 'gain a tenant', first: 'DELETE', method: 'PUT', body: { tenant: 'blue' } },
+])(
+  'a network does not $change while the VMs of one of its gateways are unknown',
+  async ({ first, method, body }) => {
+    const { cluster, records } = await withVmsOfRed();
+    if (first) await cluster.write(first, NETWORK);
+    const before = records();
+    await cluster.addKey('hv2', null, ['red']);
+    cluster.replica.applyAll([
+      writeOf([{ type: 'setSettings', settings: [gatewayFlag('heard', 'hv2', 1)] }]),
+    ]);
+    const response = await cluster.manage(method, NETWORK, body);
+    expect([response.status, await response.text()]).toEqual([
+      409,
+      expect.stringMatching(/unknown on the gateways hv2;.*metadctl gateway mute/),
+    ]);
+    expect(records()).toEqual(before);
+    await cluster.write('PUT', '/v1/gateway-status/hv2', { off: true });
+    await cluster.write(method, NETWORK, body);
+  },
+);
 
 const refusedIn = async (cluster: EnrollingCluster) =>
   (await cluster.get<GatewayStatusList>('/v1/gateway-status')).enrollment?.flatMap(

@@ -53,12 +53,13 @@ export async function reviewTenantChanges(
   const stored = new Map(feed.read((view) => view.settings(TENANT_RECORDS)));
   const [settings, warnings]: [Setting[], string[]] = [[], []];
   for (const change of changes) {
-    const { network, from, to } = change;
-    const unknown = from && to ? feed.read((view) => parts.gatewayWatch.withoutReport(view, network)) : [];
+    const { network, to } = change;
+    // This includes a network that only loses or gains a tenant, because two such steps pass it to another tenant.
+    const unknown = feed.read((view) => parts.gatewayWatch.withoutReport(view, network));
     if (unknown.length > 0)
       return refuse({
         reason: 'conflict',
-        message: `the network ${quote(network)} cannot pass to another tenant yet, because ${formatList('its running VMs are unknown on the gateways', unknown)}; wait until metadctl gateway list shows them as up. If a hypervisor is shut down, run metadctl gateway mute NAME`,
+        message: `the tenant of the network ${quote(network)} cannot change yet, because ${formatList('its running VMs are unknown on the gateways', unknown)}; wait until metadctl gateway list shows them as up. If a hypervisor is shut down, run metadctl gateway mute NAME`,
       });
     const { records, hosts, vms, hasStranger } = await inTurns(findLeftBehind(change, parts));
     const added = [...records].filter(([name, text]) => stored.get(name) !== text);
