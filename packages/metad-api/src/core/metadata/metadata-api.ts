@@ -230,9 +230,19 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
   /** Reads the current state. An unknown client gets its 404 only after a read barrier. */
   #read(question: MetadataQuery, response: PendingResponse): Answer | Promise<Answer> {
-    const { consistency } = this.#parts;
     const answer = this.#reader.readForGuest(question, response.request);
-    if (answer instanceof Promise || answer.status !== STATUS_OF.notFound) return answer;
+    if (answer instanceof Promise)
+      return answer.then((late) => this.#confirmNotFound(late, question, response));
+    return this.#confirmNotFound(answer, question, response);
+  }
+
+  #confirmNotFound(
+    answer: Answer,
+    question: MetadataQuery,
+    response: PendingResponse,
+  ): Answer | Promise<Answer> {
+    if (answer.status !== STATUS_OF.notFound) return answer;
+    const { consistency } = this.#parts;
     if (!consistency.isUnknown(response, question.client)) {
       // That lookup may have seen a newer state, in which the client has just been registered.
       const isOutdated = answer.version !== this.#parts.feed.version;

@@ -129,7 +129,7 @@ export class CachedReader {
     });
   }
 
-  /** The body shows the state at the version of the response. Returns a promise only for a large response. */
+  /** The body shows the state at the version of the response. Returns a promise if the response is large, or the node is busy. */
   read(question: MetadataQuery, requester: Requester, isGuest = false): Answer | Promise<Answer> {
     const own =
       question.guestAddress === undefined

@@ -77,8 +77,8 @@ export class ReadScheduler {
   }
 
   /**
-   * Returns the response synchronously unless it is large. `form` is the format for errors. A guest's request has
-   * `patience`; any other request waits as long as it takes.
+   * Returns the response synchronously unless it is large, or large responses are queued. `form` is the format for
+   * errors. A guest's request has `patience`; any other request waits as long as it takes.
    */
   run(ask: Ask, form: Form, requester: Requester, patience?: Patience): Answer | Promise<Answer> {
     // On an overloaded node, a read that can be refused lets other requests go first.

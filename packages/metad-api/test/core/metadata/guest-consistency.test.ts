@@ -1,6 +1,7 @@
 import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CachedReader } from '../../../src/core/read/cached-reader.ts';
+import { LongReads } from '../../../src/core/read/long-reads.ts';
 import type { BarrierOutcome } from '../../../src/core/replica.ts';
 import { Held, type NodeParts, type Sent, settle, TestNode, versionOf } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
@@ -131,6 +132,17 @@ describe('a boot, and the verdict that a client is unknown,', () => {
     const held = new Held(node.metadata(path, { client }));
     expect(await held.isAnswered()).toBe(false);
     await catchUp(() => node.register('new', client));
+    expect(await shown(await held.response)).toBe('200 new');
+  });
+
+  test('see an acknowledged registration while large reads are queued', async () => {
+    const node = await LaggingNode.open();
+    const backlog = vi.spyOn(LongReads.prototype, 'hasBacklog', 'get').mockReturnValue(true);
+    onTestFinished(() => backlog.mockRestore());
+    const catchUp = node.lag();
+    const held = new Held(node.metadata('/self/node/name', STRANGER));
+    await vi.waitFor(() => expect(node.replica.readBarrier).toHaveBeenCalled());
+    await catchUp(() => node.register('new', STRANGER.client));
     expect(await shown(await held.response)).toBe('200 new');
   });
 
