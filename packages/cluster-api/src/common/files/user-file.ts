@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { reasonOf } from '../process/reason.ts';
-import { FileError, lineAt } from './file-error.ts';
+import { FileError } from './file-error.ts';
 
 // Reads files that a user names on the command line, with a size limit and with errors that say how to correct the
 // file.
@@ -48,37 +48,11 @@ function readUpTo(handle: number, maxBytes: number): Buffer | null {
   return null;
 }
 
-/** Reads UTF-8, or the UTF-16 that Windows writes. The result has no byte order mark. */
+/** Reads UTF-8 text. The result has no byte order mark. */
 export function readUserText(file: string, maxBytes = MAX_FILE_BYTES): string {
   const bytes = readUserBytes(file, maxBytes);
-  const name = nameOfFile(file);
-  const encoding = encodingOf(bytes);
-  if (encoding === 'utf-8' && isUtf8(bytes)) return bytes.toString().replace(/^\ufeff/, '');
-  const text = new TextDecoder(encoding).decode(bytes);
-  if (encoding !== 'utf-8' && !/[\0\ufffd]/.test(text)) return text;
-  throw new FileError(describeUnreadable(bytes, text, name));
-}
-
-function describeUnreadable(bytes: Buffer, text: string, name: string): string {
-  if (isWorkbook(bytes)) return `${name} is a workbook, not text; save its sheet as "CSV UTF-8"`;
-  const location = `${name}:${lineAt(text, text.search(/[\0\ufffd]/))}: this is not UTF-8 text`;
-  if (encodingOf(bytes) === 'utf-8' && !bytes.includes(0))
-    return `${location}, but probably Windows-1252 or another code page; save the file as UTF-8, or in Excel as "CSV UTF-8"`;
-  return `${location}; unpack the file or save it as UTF-8, or encode binary content with base64`;
-}
-
-/**
- * Whether the file is a spreadsheet. `.xlsx` and `.ods` are ZIP archives with typical names in them. `.xls` has its own
- * signature.
- */
-function isWorkbook(bytes: Buffer): boolean {
-  const signature = bytes.toString('hex', 0, 4);
-  if (signature !== '504b0304') return signature === 'd0cf11e0';
-  return bytes.includes('xl/workbook') || bytes.includes('opendocument.spreadsheet');
-}
-
-/** Without a byte order mark, the zero bytes of the first two characters show UTF-16. */
-function encodingOf([a, b, c, d]: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if ((a === 0xff && b === 0xfe) || (a && b === 0 && c && d === 0)) return 'utf-16le';
-  return (a === 0xfe && b === 0xff) || (a === 0 && b && c === 0 && d) ? 'utf-16be' : 'utf-8';
+  if (isUtf8(bytes) && !bytes.includes(0)) return new TextDecoder().decode(bytes);
+  throw new FileError(
+    `${nameOfFile(file)} is not UTF-8 text; save it as UTF-8, or a spreadsheet as "CSV UTF-8". Encode binary content with base64`,
+  );
 }

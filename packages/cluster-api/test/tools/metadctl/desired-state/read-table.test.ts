@@ -143,8 +143,8 @@ test.each<[string | Buffer, RegExp]>([
   ['name,ip\napp,10.2.0.5/255.0.255.0', /:2: .*Expected a netmask/],
   ['name,ip,,name,ip\na,10.2.0.5,,b,10.2.0.6', /:1: /],
   ['name,ip\nMail server,10.2.0.5', /:2: "Mail server" is invalid.*--skip-invalid/],
-  [Buffer.from('name;ip;site\napp;10.2.0.5;Malm\xf6', 'latin1'), /:2: .*Windows-1252.*"CSV UTF-8"$/],
-  [WORKBOOK, /t.csv is a workbook/],
+  [Buffer.from('name;ip;site\napp;10.2.0.5;Malm\xf6', 'latin1'), /t.csv is not UTF-8 text.*"CSV UTF-8"/],
+  [WORKBOOK, /t.csv is not UTF-8 text.*"CSV UTF-8"/],
 ])('refuses %j', (content, message) => {
   expect(() => read(content)).toThrow(message);
 });

@@ -22,13 +22,9 @@ function read(name: string, content: string | Buffer, flags?: FormatFlags): Reco
 
 describe('a file as people save it', () => {
   const YAML = 'name: Jürgen\nscript: |\n  a\n  b\n';
-  const utf16 = (text: string) => Buffer.from(text, 'utf16le');
   test.each([
     ['a byte order mark', `\ufeff${YAML}`],
     ['CRLF', YAML.replaceAll('\n', '\r\n')],
-    ['UTF-16', utf16(`\ufeff${YAML}`)],
-    ['UTF-16 without a mark', utf16(YAML)],
-    ['UTF-16, big-endian', utf16(`\ufeff${YAML}`).swap16()],
     ['document markers', `---\n${YAML}---\n`],
     ['JSON with tabs', '{\n\t"name": "J\\u00fcrgen",\n\t"script": "a\\nb\\n"\n}'],
   ])('%s', (_, content) => {
@@ -125,7 +121,9 @@ test.each([
   ['a.yaml', 'a:1\nb:2\n', /space after the colon/],
   ['a.yaml', 'a: &a [*a]\n', /:1: .*alias/],
   ['a.yaml', '# nothing\n', /is empty/],
-  ['a.yaml', Buffer.from('a: 1\nb: J\xfcrgen\n', 'latin1'), /:2: this is not UTF-8/],
+  ['a.yaml', Buffer.from('a: 1\nb: J\xfcrgen\n', 'latin1'), /a.yaml is not UTF-8 text; save it as UTF-8/],
+  ['a.yaml', Buffer.from('\ufeffa: 1\n', 'utf16le'), /a.yaml is not UTF-8 text/],
+  ['a.yaml', Buffer.from('a: 1\n', 'utf16le'), /a.yaml is not UTF-8 text/],
   [
     'user-data',
     '#cloud-config\npackages: [nginx]\n',
