@@ -4,6 +4,7 @@ import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
 import {
+  diskRollbackMessage,
   lostCommitMessage,
   quarantineMessage,
   writeQuarantine,
@@ -13,7 +14,9 @@ import type { Store } from '../../packages/kv-store/src/store.ts';
 import {
   bareEntry,
   blank,
+  entry,
   lookInto,
+  membershipOf,
   openStore,
   put,
   temporaryDirectory,
@@ -254,6 +257,26 @@ test.for<[string, (directory: string) => void]>([
   expect(output).toContain('data /later/0-key: only in');
   expect(output).toContain('may be missing, because no intact log was read from these voters: 2, 3.');
   expect(await choose(backup)).toMatchObject({ code: 1, output: expect.stringContaining('none was chosen') });
+});
+
+test('a node whose disk was rolled back is no proof that all writes were found, even as a backup', async () => {
+  const { directory } = survivor(1, COMMON);
+  writeQuarantine(directory, diskRollbackMessage(nodeId(1), 'its disk was rolled back, for example'));
+  const backup = join(temporaryDirectory(), 'rolled-back');
+  await metadctlOk('backup', backup, '--from_data_dir', directory);
+  for (const source of [directory, backup]) {
+    const { code, output } = await choose(source, survivor(2, COMMON).directory);
+    expect(code).toBe(0);
+    expect(output).toContain('may be missing, because no intact log was read from these voters: 1, 3.');
+  }
+});
+
+test('each list of voters of a joint membership needs enough copies', async () => {
+  const configs = [[1, 2, 3].map(nodeId), [1, 4, 5].map(nodeId)];
+  const membership = { ...membershipOf(1, 2, 3, 4, 5), configs };
+  const joint = new History([...new History().entries, entry(3, { type: 'membership', membership })]);
+  const { output } = await choose(...[1, 4, 5].map((id) => survivor(id, joint.with(1, 'a', 1)).directory));
+  expect(output).toContain('may be missing, because no intact log was read from these voters: 2, 3.');
 });
 
 test('copies with the same writes and different rows conflict', async () => {

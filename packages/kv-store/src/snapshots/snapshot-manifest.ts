@@ -74,6 +74,8 @@ export interface Survivor {
   readonly isLogDamaged: boolean;
   /** Whether the write-ahead log of the Raft log was missing, so that the log may have lost its end. */
   readonly hasNoWal?: boolean;
+  /** Whether the node was quarantined because its disk was rolled back, so that its log has lost its end. */
+  readonly isRolledBack?: boolean;
   /** Whether the node was quarantined because the other voters had lost entries that it had committed. */
   readonly hasLostWrites: boolean;
   /** Why the data must not be chosen automatically. */

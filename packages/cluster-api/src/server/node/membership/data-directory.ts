@@ -56,13 +56,14 @@ export function lostCommitMessage(node: NodeId, reason: string): string {
 const LOST_WRITES = 'Most voters have lost writes';
 
 /**
- * Returns what the quarantine of a data directory says about its data, or null if that is intact, although it may be
- * old. The file has only text, also from earlier releases, so these words must not change.
+ * Returns what the quarantine of a data directory says about its data, or null if the data is intact. The file has
+ * only text, also from earlier releases, so these words must not change.
  */
-export function readQuarantineCause(dataDir: string): 'lostWrites' | 'damaged' | null {
+export function readQuarantineCause(dataDir: string): 'lostWrites' | 'rolledBack' | 'damaged' | null {
   const file = join(dataDir, QUARANTINE_FILE);
   const text = existsSync(file) ? readFileSync(file, 'utf8') : null;
-  if (text === null || /^retired:|^quarantined, because its disk was rolled back/.test(text)) return null;
+  if (text === null || text.startsWith('retired:')) return null;
+  if (text.startsWith('quarantined, because its disk was rolled back')) return 'rolledBack';
   return text.includes(LOST_WRITES) ? 'lostWrites' : 'damaged';
 }
 

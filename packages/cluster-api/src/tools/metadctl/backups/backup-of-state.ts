@@ -85,6 +85,7 @@ export function backUpDirectory(dataDir: string, to: string, backups: readonly s
     const survivor: Survivor = {
       ...found,
       node: identity?.node ?? null,
+      isRolledBack: quarantine === 'rolledBack',
       hasLostWrites: quarantine === 'lostWrites',
       doubt: isInvited ? 'invited' : isDisputed || quarantine === 'damaged' ? 'damaged' : null,
     };

@@ -1,6 +1,6 @@
 import type { SnapshotManifest } from '@metad/kv-store';
 import { findDifferences, hasWriteOf, type Survivor } from '@metad/kv-store/internal';
-import { voters } from '@metad/raft-core';
+import type { Membership } from '@metad/raft-core';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 
 // Chooses the copy of the data from which a cluster is recovered. Raft's rule for elections applies: the log whose last
@@ -59,11 +59,17 @@ export function chooseCopy(copies: readonly Copy[]): Choice {
     const isRepeated = !['older', 'inconsistent'].includes(relation) && [...others.keys()].some(isCovered);
     others.set(copy, isRepeated ? 'repeated' : relation);
   }
-  const all = [...voters(newest.manifest.meta.membership)];
-  const unseen = all.filter(
-    (id) => !copies.some((one) => one.node === id && !one.isLogDamaged && !one.hasNoWal && !one.doubt),
-  );
-  return { newest, others, unseenVoters: 2 * unseen.length > all.length ? unseen : [] };
+  return { newest, others, unseenVoters: findUnseenVoters(newest.manifest.meta.membership, copies) };
+}
+
+/** During a change of the membership, a write may have been committed by a majority of either list of voters alone. */
+function findUnseenVoters({ configs }: Membership, copies: readonly Copy[]): number[] {
+  const intact = copies.filter((one) => !(one.isLogDamaged || one.hasNoWal || one.isRolledBack || one.doubt));
+  const majorities = configs.flatMap((voters) => {
+    const unseen = voters.filter((id) => !intact.some(({ node }) => node === id));
+    return 2 * unseen.length > voters.length ? unseen : [];
+  });
+  return [...new Set(majorities)];
 }
 
 function byPreference(a: Copy, b: Copy): number {

@@ -119,8 +119,9 @@ function downloadFrom(
     });
     if (isIncomplete)
       throw refusal('has log entries that it has not applied, which may be acknowledged writes');
-    // A node in quarantine provides a backup only if its data is intact.
-    return { node: status.id, hasLostWrites: status.state === 'Shutdown' };
+    // A node in quarantine provides a backup only if its data is intact. However, its disk may have been rolled back, so
+    // the backup does not stand for that voter's log.
+    return status.state === 'Shutdown' ? { hasLostWrites: true } : { node: status.id };
   });
 }
 
@@ -135,13 +136,15 @@ const RELATIONS: Readonly<Record<Relation, string>> = {
 
 const DOUBTS = { damaged: 'its data may be damaged', invited: 'it is an invited learner' };
 
-function describe({ name, node, manifest, isLogDamaged, hasNoWal, doubt }: Copy, verdict: string): string {
+function describe(copy: Copy, verdict: string): string {
+  const { name, node, manifest, isLogDamaged, hasNoWal, isRolledBack, doubt } = copy;
   const { term, index } = manifest.meta.last;
   const facts = [
     ...(node === null ? [] : [`node ${node}`]),
     `term ${term}, index ${index}, version ${manifest.version}`,
     ...(isLogDamaged ? ['damaged log'] : []),
     ...(hasNoWal ? ['no log.db-wal'] : []),
+    ...(isRolledBack ? ['disk was rolled back'] : []),
     ...(doubt === null ? [] : [`not eligible because ${DOUBTS[doubt]}`]),
   ];
   return printable(`${name} (${facts.join(', ')}) ${verdict}`);
