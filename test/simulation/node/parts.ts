@@ -199,7 +199,7 @@ export class Parts {
 
   #createTransport(): VirtualTransport {
     const { runtime, identity, locate, onSend } = this.#options;
-    const levels = supportedLevels(runtime.world.profile.maxFeatureLevel);
+    const levels = supportedLevels(null);
     const run = String(runtime.random());
     return new VirtualTransport({
       process: runtime,
@@ -309,7 +309,7 @@ export class Parts {
     const levels = new FeatureLevels({
       node,
       currentLevel,
-      own: supportedLevels(runtime.world.profile.maxFeatureLevel),
+      own: supportedLevels(null),
       levelsOf: (peer) => transport.linkedPeer(peer)?.levels ?? null,
       logger,
     });

@@ -1,5 +1,3 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { COMPARISON_LEVEL, TAGS_LEVEL } from '@metad/kv-store/internal';
 import { DEFAULT_RAFT_LIMITS, type RaftConfig } from '@metad/raft-core';
 import type { SnapshotSettings } from '../../../packages/cluster-api/src/server/config/node-config.ts';
 import {
@@ -47,7 +45,6 @@ export interface NodeProfile {
   /** All nodes. The others wait to be added. */
   readonly nodes: number;
   readonly raft: Omit<RaftConfig, 'id' | 'random'>;
-  readonly maxFeatureLevel: number;
   /** The time limit of a write or a read. */
   readonly patienceTicks: number;
   readonly maxOpenCalls: number;
@@ -91,9 +88,7 @@ export function drawProfile(random: Random): NodeProfile {
     case 0: {
       // A snapshot reaches a follower in the middle of a sync.
       const raft = { ...profile.raft, electionTimeoutTicks: 4, maxAppendBytes: 150, maxInflightMessages: 2 };
-      // With comparisons, the sync has usually ended before the snapshot is confirmed.
-      const maxFeatureLevel = random.chance(0.8) ? COMPARISON_LEVEL - 1 : MAX_FEATURE_LEVEL;
-      return { ...shortLog, raft, maxFeatureLevel, faults: ['slowSync'], faultTicks: 10 };
+      return { ...shortLog, raft, faults: ['slowSync'], faultTicks: 10 };
     }
     case 1:
       // A snapshot hides the entries of open writes.
@@ -145,7 +140,6 @@ function drawAnyProfile(random: Random): NodeProfile {
       maxCommittedBytes: oneOf(150, 600, 100_000),
       maxTailBytes: oneOf(300, 100_000),
     },
-    maxFeatureLevel: random.chance(0.15) ? TAGS_LEVEL - 1 : MAX_FEATURE_LEVEL,
     patienceTicks: oneOf(10, 20, 40),
     maxOpenCalls: oneOf(3, 100, 100),
     compaction: { logEntries, keepEntries: random.below(logEntries / 2), logBytes: 2 ** 30 },

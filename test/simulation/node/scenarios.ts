@@ -32,7 +32,6 @@ export const SCENARIO_PROFILE: Partial<NodeProfile> = {
   voters: 3,
   nodes: 3,
   raft: { ...DEFAULT_RAFT_LIMITS, ranksSuccessors: true, electionTimeoutTicks: 8 },
-  maxFeatureLevel: MAX_FEATURE_LEVEL,
   patienceTicks: 40,
   compaction: { logEntries: 4, keepEntries: 1, logBytes: 2 ** 30 },
   compareIntervalMs: 0,

@@ -71,6 +71,9 @@ export function readRepairRecord(file: string, db: Database.Database): RepairRec
     const record = JSON.parse(text);
     const { membership } = record.remembered;
     membership.membership = decodeMembership(membership.membership);
+    // A record of release 0.7.0 or earlier has the cause only in its text.
+    if (record.lastRepair?.reason.endsWith('was deleted or replaced while the node ran'))
+      record.lastRepair.cause ??= 'deletedFile';
     return record;
   });
 }

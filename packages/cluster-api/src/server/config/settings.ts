@@ -1,4 +1,5 @@
-import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL } from '@metad/kv-store';
+import { LAST_FEATURE_LEVEL } from '@metad/kv-store';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import {
   addressRanges,
@@ -53,6 +54,10 @@ const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
 const MINUTE = 60_000;
 
+const LEVEL_TOO_LOW =
+  `this release needs feature level ${MIN_FEATURE_LEVEL} or higher; remove the setting from all nodes, ` +
+  `and before a rolling upgrade wait until metadctl status shows feature level ${MIN_FEATURE_LEVEL}`;
+
 /**
  * All settings. The flags, the METAD_ variables, the keys of the configuration file, `--help` and docs/configuration.md
  * are generated from this list.
@@ -67,10 +72,12 @@ export const SETTINGS = z.object({
     'Minimum severity of log messages: fatal, error, warn, info, debug or trace',
   ),
   max_feature_level: node(
-    integer({ min: FIRST_FEATURE_LEVEL, max: LAST_FEATURE_LEVEL }).nullable(),
+    integer({ min: 1, max: LAST_FEATURE_LEVEL })
+      .refine((level) => level >= MIN_FEATURE_LEVEL, LEVEL_TOO_LOW)
+      .nullable(),
     '<level>',
     null,
-    'Highest feature level (similar to the cluster version of etcd) that the cluster may use. Default: the highest that all members support',
+    'Highest feature level (similar to the cluster version of etcd) that the cluster may use, at least 9. Default: the highest that all members support',
   ),
   pid_file: node(path().nullable(), '<path>', null, 'File to write the process id to'),
 

@@ -765,3 +765,11 @@ test.each([
   expect(one).toMatchObject({ type: 'config' });
   expect(one).toEqual(other);
 });
+
+test('max_feature_level below the minimum is refused with the upgrade step', () => {
+  expect(errors(['--max_feature_level', '8'])).toEqual([
+    expect.stringContaining('needs feature level 9 or higher; remove the setting from all nodes'),
+  ]);
+  expect(errors(['--max_feature_level', 'x'])).toHaveLength(1);
+  expect(config(['--max_feature_level', '9']).maxFeatureLevel).toBe(9);
+});

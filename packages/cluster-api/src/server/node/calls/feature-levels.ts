@@ -1,4 +1,5 @@
-import { encodeCommand, FIRST_FEATURE_LEVEL } from '@metad/kv-store';
+import { encodeCommand } from '@metad/kv-store';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SupportedLevels } from '../../peers/handshake/peer-identity.ts';
@@ -24,16 +25,19 @@ export interface FeatureLevelsOptions {
 const LOG_OBSTACLES_TICKS = 100;
 
 /**
- * Raises the cluster's feature level: the number that says which commands all members understand. The leader proposes
- * the highest level that all members, including learners, allow. A member that is not connected holds the level back,
- * because it could come back with an older release. An invited learner (an untrusted read replica that joined by an
- * invitation) holds the level back only for the few seconds in which it can reconnect: if it returns later with an
- * older release, it is refused.
+ * Raises the cluster's feature level: the number that says which commands all members understand.
+ *
+ * A cluster that is new, restored or started on old data is below `MIN_FEATURE_LEVEL`. Its leader proposes that level
+ * regardless of the other members, because a node that does not know the level cannot connect.
+ *
+ * Above that, the leader proposes the highest level that all members, including learners, allow. A member that is not
+ * connected holds the level back, because it could come back with the previous release. An invited learner does so only
+ * for the few seconds in which it can reconnect: if it returns later with a release that is too old, it is refused.
  */
 export class FeatureLevels {
   readonly #options: FeatureLevelsOptions;
   /** The highest level that this node has proposed as leader. It may be committed and not applied yet. */
-  #proposed = FIRST_FEATURE_LEVEL;
+  #proposed = MIN_FEATURE_LEVEL;
   /** The level at the last check, for the log. */
   #lastLevel: number;
   #running = false;
@@ -65,10 +69,7 @@ export class FeatureLevels {
     this.#warnIfAboveLimit();
   }
 
-  /**
-   * Warns if the level exceeds `max_feature_level`. That setting does not limit the first level of a new cluster, or a
-   * cluster that this node joins.
-   */
+  /** Warns if the level exceeds `max_feature_level`. That setting does not limit a cluster that this node joins. */
   #warnIfAboveLimit(): void {
     const { own, logger } = this.#options;
     if (own.allowed < Math.min(this.#lastLevel, own.known)) {
@@ -79,7 +80,7 @@ export class FeatureLevels {
   }
 
   #start(): void {
-    if (!this.#leads) this.#proposed = FIRST_FEATURE_LEVEL;
+    if (!this.#leads) this.#proposed = MIN_FEATURE_LEVEL;
     if (this.#running || !this.#leads) return;
     this.#running = true;
     void this.#run();
@@ -112,13 +113,11 @@ export class FeatureLevels {
     if (outcome.type !== 'done') await node.until(({ role }) => role !== 'leader', 2);
   }
 
-  /** Returns the highest level that every member allows, or the first level while any member is disconnected. */
+  /** Returns the highest level that every member allows, but at least `MIN_FEATURE_LEVEL`. */
   #allowedByAll(): number {
     const { own } = this.#options;
-    return Math.min(
-      own.allowed,
-      ...this.#others().map(({ levels }) => levels?.allowed ?? FIRST_FEATURE_LEVEL),
-    );
+    const allowed = this.#others().map(({ levels }) => levels?.allowed ?? MIN_FEATURE_LEVEL);
+    return Math.max(MIN_FEATURE_LEVEL, Math.min(own.allowed, ...allowed));
   }
 
   /**

@@ -8,19 +8,10 @@ import type { Node } from '../consensus/node.ts';
 
 export interface ForwarderOptions {
   readonly runtime: Runtime;
-  readonly node: Pick<Node, 'until' | 'appliedHere' | 'onState' | 'watchForwarded'>;
+  readonly node: Pick<Node, 'until' | 'appliedHere' | 'watchForwarded'>;
   readonly transport: Pick<PeerTransport, 'call'>;
   readonly tickMs: number;
 }
-
-/** A write that has no response yet, and no ticket, because the cluster's feature level is too low for tickets. */
-interface UntaggedWrite {
-  readonly leader: NodeId;
-  readonly abandon: () => void;
-}
-
-/** How long responses from the old leader may still arrive after a regular transfer of the leadership. */
-const LAST_ANSWER_TICKS = 3;
 
 /**
  * Sends a call (a write or a membership change) to the leader on another node. `done` is answered once this node has
@@ -32,13 +23,9 @@ const LAST_ANSWER_TICKS = 3;
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
-  readonly #untagged = new Set<UntaggedWrite>();
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
-    options.node.onState(({ leader }) => {
-      if (leader !== null) void this.#abandonCallsToOthers(leader);
-    });
   }
 
   forward(call: Call, leader: NodeId, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
@@ -47,11 +34,9 @@ export class Forwarder {
     const openMs = isLarge ? timeoutMs * LARGE_TIMEOUT_FACTOR : timeoutMs;
     if (call.type !== 'propose')
       return transport.call(leader, call, openMs, signal).then((answer) => this.#onceApplied(answer));
-    const send = (sent: Call) => transport.call(leader, sent, openMs);
     const write = node.watchForwarded(Math.ceil(openMs / tickMs));
-    if (write === null)
-      return this.#untilReplaced(leader, send(call)).then((answer) => this.#onceApplied(answer));
-    const sendCopy = () => send({ type: 'propose', command: call.command, ticket: write.ticket });
+    const sendCopy = () =>
+      transport.call(leader, { type: 'propose', command: call.command, ticket: write.ticket }, openMs);
     if (isLarge) void this.#sendLarge(write, sendCopy, runtime.now() + timeoutMs, Math.ceil(openMs / tickMs));
     else void this.#sendUntilSettled(write, sendCopy);
     return write.outcome;
@@ -93,28 +78,6 @@ export class Forwarder {
   async #onceApplied(answer: CallOutcome): Promise<CallOutcome> {
     if (answer.type !== 'done' || (await this.#options.node.appliedHere(answer.logId.index))) return answer;
     return { type: 'unknown', message: 'the entry is committed, but this node has not applied it in time' };
-  }
-
-  /** The leader's response, or `unknown` some time after another node has become leader. */
-  #untilReplaced(leader: NodeId, answer: Promise<CallOutcome>): Promise<CallOutcome> {
-    return new Promise((resolve) => {
-      const abandon = () =>
-        resolve({ type: 'unknown', message: `node ${leader} lost the leadership before it answered` });
-      const write = { leader, abandon };
-      this.#untagged.add(write);
-      void answer.then(resolve).finally(() => this.#untagged.delete(write));
-    });
-  }
-
-  /**
-   * Fails the writes without a ticket that went to an earlier leader. A leader that hangs keeps its connection open and
-   * never responds. Writes to such a leader must not wait until their time limit.
-   */
-  async #abandonCallsToOthers(leader: NodeId): Promise<void> {
-    const replaced = [...this.#untagged].filter((write) => write.leader !== leader);
-    if (replaced.length === 0) return;
-    await this.#options.node.until(() => false, LAST_ANSWER_TICKS);
-    for (const write of replaced) write.abandon();
   }
 }
 

@@ -1,12 +1,17 @@
 import {
   type Command,
   CommandFormatError,
-  commandForLevel,
   decodeCommand,
   stampWrite,
   type WriteCommand,
 } from '@metad/kv-store';
-import { idempotencyKeyOf, isDecodable, isSlowToDecode, tagOf } from '@metad/kv-store/internal';
+import {
+  idempotencyKeyOf,
+  isDecodable,
+  isSlowToDecode,
+  MIN_FEATURE_LEVEL,
+  tagOf,
+} from '@metad/kv-store/internal';
 import { WriteQueue } from '@metad/metad-api/internal';
 import { assert, EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
@@ -143,12 +148,9 @@ export class LeaderCalls {
    * For a preview (dry run) on any node: returns the write as this node would append it as the leader, or why it would
    * not.
    */
-  async admit(proposed: Uint8Array): Promise<WriteCommand | CallError> {
-    const { node, currentLevel, now } = this.#options;
-    const forLevel = () => commandForLevel(proposed, currentLevel());
-    if (forLevel() === null) await node.until(() => forLevel() !== null, LEVEL_WAIT_TICKS);
-    const command = forLevel();
-    if (command === null) return { type: 'conflict', message: LEVEL_TOO_LOW };
+  async admit(command: Uint8Array): Promise<WriteCommand | CallError> {
+    const { now } = this.#options;
+    if (!this.#hasMinLevel && !(await this.#reachesMinLevel())) return LEVEL_TOO_LOW;
     const lackOfSpace = this.#findLackOfSpace(command);
     if (lackOfSpace !== null) return lackOfSpace;
     stampWrite(command, { time: now() ?? 0, undoBytes: this.#undoBytes });
@@ -158,27 +160,24 @@ export class LeaderCalls {
   }
 
   #propose(call: Proposal): Promise<CallOutcome> {
-    const { node, maxEntryBytes, currentLevel } = this.#options;
-    const command = commandForLevel(call.command, currentLevel());
-    if (command === null) return this.#proposeAtHigherLevel(call);
+    const { node, maxEntryBytes } = this.#options;
+    const { command } = call;
+    if (!this.#hasMinLevel)
+      return this.#reachesMinLevel().then((has) => (has ? this.#propose(call) : refuse(LEVEL_TOO_LOW)));
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
     // Only the leader's size limit applies, not the limit of the node that received the client's request.
     const lackOfSpace = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;
-    const proposal = { ...call, command };
-    return lackOfSpace === null
-      ? this.#proposeInTurn(proposal)
-      : this.#proposeOnlyIfRepeat(proposal, lackOfSpace);
+    return lackOfSpace === null ? this.#proposeInTurn(call) : this.#proposeOnlyIfRepeat(call, lackOfSpace);
   }
 
-  /**
-   * A new or restored cluster raises its feature level right after its first election. A write that needs a higher
-   * level waits a moment for that rise.
-   */
-  async #proposeAtHigherLevel(call: Proposal): Promise<CallOutcome> {
-    const { node, currentLevel } = this.#options;
-    const level = currentLevel();
-    const hasRisen = await node.until(() => currentLevel() > level, LEVEL_WAIT_TICKS);
-    return hasRisen ? this.#propose(call) : refuse({ type: 'conflict', message: LEVEL_TOO_LOW });
+  /** Below this level, the nodes would apply a write by the rules for old logs. */
+  get #hasMinLevel(): boolean {
+    return this.#options.currentLevel() >= MIN_FEATURE_LEVEL;
+  }
+
+  /** Waits a moment for the level, which `FeatureLevels` proposes right after an election. */
+  #reachesMinLevel(): Promise<boolean> {
+    return this.#options.node.until(() => this.#hasMinLevel, LEVEL_WAIT_TICKS);
   }
 
   /**
@@ -271,8 +270,11 @@ export class LeaderCalls {
 }
 
 const LEVEL_WAIT_TICKS = 10;
-const LEVEL_TOO_LOW =
-  'this request needs a higher feature level, so it is possible only after all nodes are upgraded: see the feature level in metadctl status';
+/** `CallRouter` retries after this type of error, and the client gets a 503. */
+const LEVEL_TOO_LOW: CallError = {
+  type: 'noLink',
+  message: `the cluster has not reached feature level ${MIN_FEATURE_LEVEL} yet: try again, and check metadctl status if this persists`,
+};
 
 /** Nobody reads the membership in the response to a write, and with many learners it would be most of that answer. */
 function withoutMembership(outcome: CallOutcome): CallOutcome {

@@ -336,9 +336,8 @@ export class Node {
 
   /**
    * Creates a ticket for a write that goes to `state.leader`: a tag by which this node finds the write in its own log.
-   * Null: the feature level is too low for tickets.
    */
-  watchForwarded(ticks: number): ForwardedWrite | null {
+  watchForwarded(ticks: number): ForwardedWrite {
     return this.#proposer.watchForwarded(term(this.state.term), ticks);
   }
 

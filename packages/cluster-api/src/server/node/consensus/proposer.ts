@@ -1,4 +1,4 @@
-import { TAGS_LEVEL, withTag } from '@metad/kv-store/internal';
+import { withTag } from '@metad/kv-store/internal';
 import type { MembershipChange, MembershipResult, ProposeResult, Raft, Term } from '@metad/raft-core';
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
@@ -8,7 +8,7 @@ import { type Proposals, refusalOf } from './proposals.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
 export interface ProposerOptions
-  extends Pick<NodeOptions, 'runtime' | 'store' | 'metrics' | 'patienceTicks' | 'maxInflightProposals'> {
+  extends Pick<NodeOptions, 'runtime' | 'metrics' | 'patienceTicks' | 'maxInflightProposals'> {
   readonly raft: Raft;
   readonly loop: TurnLoop;
   readonly proposals: Proposals;
@@ -24,9 +24,8 @@ export class Proposer {
     this.#options = options;
   }
 
-  watchForwarded(term: Term, ticks: number): ForwardedWrite | null {
-    const { store, proposals, tick } = this.#options;
-    if (store.state.featureLevel < TAGS_LEVEL) return null;
+  watchForwarded(term: Term, ticks: number): ForwardedWrite {
+    const { proposals, tick } = this.#options;
     return proposals.watchForwarded(term, tick() + ticks);
   }
 

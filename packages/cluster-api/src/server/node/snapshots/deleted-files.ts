@@ -4,7 +4,6 @@ import type { Logger } from 'pino';
 import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 
-/** The tools of release 0.7.0 and older recognize a repair by these words. */
 const DELETED = 'was deleted or replaced while the node ran';
 
 const INTERVAL_MS = 1000;

@@ -2,8 +2,7 @@ import { version } from '@metad/kv-store';
 import { EMPTY_MEMBERSHIP, logIndex, type NodeId, nodeId, term } from '@metad/raft-core';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
-import { TOO_LATE } from '../../../../src/server/node/consensus/forwarded-writes.ts';
-import type { NodeState } from '../../../../src/server/node/consensus/node-state.ts';
+import { type ForwardedWrite, TOO_LATE } from '../../../../src/server/node/consensus/forwarded-writes.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import type { Call, CallError, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
@@ -26,19 +25,21 @@ interface Attempt {
 
 let sent: NodeId[];
 let appliedHere: number[];
-/** Tells the router that `leader` has become leader. */
-let announce: (leader: NodeId) => void;
-/** The leader does not answer. */
-let hangs: boolean;
 /** Why this node cannot apply entries. */
 let obstacle: object;
 
 beforeEach(() => {
   sent = [];
   appliedHere = [];
-  hangs = false;
   obstacle = {};
 });
+
+/** A write that only the leader's response settles. */
+function watchForwarded(): ForwardedWrite {
+  const { promise, resolve } = Promise.withResolvers<CallOutcome>();
+  const ticket = { origin: 1, serial: 1, oldest: 1, term: term(1) };
+  return { ticket, outcome: promise, isOpen: () => true, end: resolve };
+}
 
 /** Node 1. Each wait of the router starts the next attempt. */
 function router(
@@ -51,7 +52,6 @@ function router(
   const attempt = () => attempts[Math.min(now, attempts.length - 1)] ?? { leader: null };
   const answer = (leader: NodeId) => {
     sent.push(leader);
-    if (hangs) return new Promise<CallOutcome>(() => undefined);
     return Promise.resolve(attempt().outcome ?? refused({ type: 'forwardToLeader', leader: null }));
   };
   const node = {
@@ -76,10 +76,7 @@ function router(
         ...obstacle,
       } as const;
     },
-    onState: (listener: (state: NodeState, last: NodeState) => void) => {
-      announce = (leader) => listener({ ...node.state, term: 2, leader }, node.state);
-    },
-    watchForwarded: () => null,
+    watchForwarded,
     defersTimeouts: false,
     until: () => {
       now += 1;
@@ -132,7 +129,7 @@ describe('a call', () => {
       { leader: nodeId(2), outcome: unknown },
       { leader: nodeId(3), outcome: done },
     ];
-    expect(await router(attempts).execute(call)).toBe(unknown);
+    expect(await router(attempts).execute({ type: 'transferLeader', to: null })).toBe(unknown);
     expect(sent).toEqual([2]);
   });
 
@@ -146,17 +143,6 @@ describe('a call', () => {
       refused(error),
     );
     expect(sent).toEqual([2]);
-  });
-
-  test('without a ticket to a leader that hangs is unknown once another node leads', async () => {
-    hangs = true;
-    const outcome = router([{ leader: nodeId(2) }]).execute(call);
-    announce(nodeId(2));
-    announce(nodeId(3));
-    expect(await outcome).toEqual({
-      type: 'unknown',
-      message: 'node 2 lost the leadership before it answered',
-    });
   });
 
   test('that this node has not applied yet is not answered as done', async () => {
@@ -208,8 +194,7 @@ test('calls are counted when they end, and a failed call is not open any more', 
         damage: null,
         quarantine: null,
       },
-      onState: () => undefined,
-      watchForwarded: () => null,
+      watchForwarded,
       defersTimeouts: false,
       until: () => Promise.resolve(false),
       appliedHere: () => Promise.resolve(true),

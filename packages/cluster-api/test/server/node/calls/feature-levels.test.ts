@@ -8,18 +8,19 @@ import {
 } from '../../../../src/server/peers/handshake/peer-identity.ts';
 import { type Member, NodeCluster } from '../../../support/node-cluster.ts';
 
-// In this file the release knows three levels, whatever the real one knows.
+// In this file the release knows two levels above the minimum, whatever the real one knows.
 vi.mock('../../../../../kv-store/src/commands/feature-level.ts', async (original) => ({
   ...(await original<typeof import('../../../../../kv-store/src/commands/feature-level.ts')>()),
-  MAX_FEATURE_LEVEL: 3,
+  MIN_FEATURE_LEVEL: 9,
+  MAX_FEATURE_LEVEL: 11,
 }));
 
 let cluster: NodeCluster;
 
 afterEach(() => cluster.close());
 
-const FIRST: SupportedLevels = { known: 1, allowed: 1 };
-const NEWEST: SupportedLevels = { known: 3, allowed: 3 };
+const PREVIOUS: SupportedLevels = { known: 9, allowed: 9 };
+const NEWEST: SupportedLevels = { known: 11, allowed: 11 };
 
 /** What each node reports. A node that is missing here is not connected. */
 let said: Map<NodeId, SupportedLevels>;
@@ -72,41 +73,50 @@ async function followers(): Promise<readonly [NodeId, NodeId]> {
   return [one, two];
 }
 
+test.each([
+  ['are not connected', null],
+  ['are held below it by max_feature_level', { known: 9, allowed: 5 }],
+])('the level rises to the minimum although the other members %s', async (_, reported) => {
+  const features = form(reported, reported, reported);
+  expect(features.map(({ required }) => required)).toEqual([9, 9, 9]);
+  await allAt(9);
+});
+
 test('the level rises to what all members allow, and every node logs it once', async () => {
-  const middle = { known: 3, allowed: 2 };
+  const middle = { known: 11, allowed: 10 };
   const features = form(middle, middle, middle);
-  await allAt(2);
-  expect(features.map(({ required }) => required)).toEqual([2, 2, 2]);
-  await told(/(feature level 2\n?.*){3}/s);
+  await allAt(10);
+  expect(features.map(({ required }) => required)).toEqual([10, 10, 10]);
+  await told(/(feature level 10\n?.*){3}/s);
   say(NEWEST, NEWEST, NEWEST);
-  await allAt(3);
-  await told(/(feature level 3\n?.*){3}/s);
+  await allAt(11);
+  await told(/(feature level 11\n?.*){3}/s);
   expect(lines.filter((line) => line.startsWith('the cluster has risen'))).toHaveLength(6);
 });
 
 test('a member with an older release holds the level back, and the leader logs which', async () => {
-  form(FIRST, FIRST, FIRST);
+  form(PREVIOUS, PREVIOUS, PREVIOUS);
   const [old, other] = await followers();
   said.set(other, NEWEST);
   await told(
     new RegExp(
-      `^the feature level stays at 1, although this node allows 3: node ${old} runs a release that supports only levels up to 1$`,
+      `^the feature level stays at 9, although this node allows 11: node ${old} runs a release that supports only levels up to 9$`,
       'm',
     ),
   );
-  expect(levels()).toEqual([1, 1, 1]);
+  await allAt(9);
   said.set(old, NEWEST);
-  await allAt(3);
+  await allAt(11);
 });
 
 test('a member holds it back by max_feature_level, or if it is not connected', async () => {
-  form(FIRST, FIRST, FIRST);
+  form(PREVIOUS, PREVIOUS, PREVIOUS);
   const [held, away] = await followers();
-  said.set(held, { known: 3, allowed: 1 });
+  said.set(held, { known: 11, allowed: 9 });
   said.delete(away);
-  await told(new RegExp(`node ${held} is held at 1 by max_feature_level`));
+  await told(new RegExp(`node ${held} is held at 9 by max_feature_level`));
   await told(new RegExp(`node ${away} is not connected`));
-  expect(levels()).toEqual([1, 1, 1]);
+  await allAt(9);
 });
 
 test('a learner holds it back too', async () => {
@@ -119,9 +129,9 @@ test('a learner holds it back too', async () => {
   await node.changeMembership({ type: 'addLearner', node: nodeId(2), record }, 500);
   watch(cluster.member(1));
   await told(/node 2 is not connected/);
-  expect(store.state.featureLevel).toBe(1);
+  expect(store.state.featureLevel).toBe(9);
   said.set(nodeId(2), NEWEST);
-  await allAt(3);
+  await allAt(11);
 });
 
 test('an invited learner holds it back until it counts as absent', async () => {
@@ -136,22 +146,22 @@ test('an invited learner holds it back until it counts as absent', async () => {
   watch(cluster.member(1), NEWEST, () => isAbsent);
   await told(/node 2 is not connected/);
   isAbsent = true;
-  await allAt(3);
+  await allAt(11);
 });
 
 test('a leader with a low max_feature_level proposes nothing, and logs it if the cluster is above that level', async () => {
   form(NEWEST);
-  await allAt(3);
-  watch(cluster.member(1), { known: 3, allowed: 2 });
+  await allAt(11);
+  watch(cluster.member(1), { known: 11, allowed: 10 });
   expect(lines.at(-1)).toBe(
-    'max_feature_level is 2, but the cluster is already at feature level 3, and a level is never lowered',
+    'max_feature_level is 10, but the cluster is already at feature level 11, and a level is never lowered',
   );
-  expect(levels()).toEqual([3]);
+  expect(levels()).toEqual([11]);
 });
 
 test('a node allows up to max_feature_level, but no more than its release knows', () => {
-  form(FIRST);
-  expect(supportedLevels(null)).toEqual({ known: 3, allowed: 3 });
-  expect(supportedLevels(2)).toEqual({ known: 3, allowed: 2 });
-  expect(supportedLevels(9)).toEqual({ known: 3, allowed: 3 });
+  form(PREVIOUS);
+  expect(supportedLevels(null)).toEqual({ known: 11, allowed: 11 });
+  expect(supportedLevels(10)).toEqual({ known: 11, allowed: 10 });
+  expect(supportedLevels(12)).toEqual({ known: 11, allowed: 11 });
 });

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeCommand, writeOf } from '@metad/kv-store';
-import { TAGS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { logIndex, type NodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { afterEach, describe, expect, test, vi } from 'vitest';
@@ -26,11 +26,11 @@ let leaderCalls: Map<NodeId, LeaderCalls>;
 
 afterEach(() => cluster.close());
 
-async function form(level = TAGS_LEVEL, options: NodeClusterOptions = {}) {
+async function form(options: NodeClusterOptions = {}) {
   usedBytes = 0;
   cluster = new NodeCluster(3, options);
   const leader = await cluster.leader();
-  await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level }));
+  await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }));
   await Promise.all(cluster.members.map(({ node }) => node.readBarrier()));
   leaderCalls = new Map(cluster.members.map((member) => [member.id, callsOf(member)]));
   const [follower = leader, other = leader] = cluster.members.filter((member) => member !== leader);
@@ -226,19 +226,6 @@ test('the deposed leader sends its own writes to the next one, however long its 
 });
 
 describe('the outcome of a forwarded write is unknown, and it is not sent to the next leader', () => {
-  test('below the feature level of tags', async () => {
-    const { leader, follower } = await form(TAGS_LEVEL - 1);
-    const router = routerOf(follower, (deliver) => deliver().then(() => BROKEN));
-    expect(await router.execute(create('/a'))).toEqual(BROKEN);
-    const { lastLog } = leader.store.log;
-    const [entry] = leader.store.log.entries({
-      from: lastLog.index,
-      to: logIndex(lastLog.index + 1),
-      maxBytes: 1,
-    });
-    expect(entry?.payload).toMatchObject({ data: { 0: 3 } });
-  });
-
   test('without a quorum', async () => {
     const { leader, follower, other } = await form();
     for (const { id } of [leader, other]) cluster.cut(id);
@@ -247,7 +234,7 @@ describe('the outcome of a forwarded write is unknown, and it is not sent to the
   });
 
   test('if a snapshot contains it', async () => {
-    const { leader, follower, other } = await form(TAGS_LEVEL, {
+    const { leader, follower, other } = await form({
       settings: { logBytes: 2 ** 30, logEntries: 5, keepEntries: 0 },
     });
     cluster.cut(follower.id);
@@ -307,7 +294,7 @@ describe('retries of a large write', () => {
   const TIMEOUT_MS = 300;
   const UNKNOWN = { type: 'unknown' };
   const countingLink = () => vi.fn<Link>((deliver) => deliver());
-  const formImpatient = () => form(TAGS_LEVEL, { patienceTicks: 40 });
+  const formImpatient = () => form({ patienceTicks: 40 });
 
   test.each([
     [['leader', 'leader', 'leader', 'leader'], 0],

@@ -1,4 +1,5 @@
 import { type Command, decodeCommand, encodeCommand, StateDatabase, version, writeOf } from '@metad/kv-store';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { LeaderCalls, type LeaderCallsOptions } from '../../../../src/server/node/calls/leader-calls.ts';
@@ -64,7 +65,7 @@ function calls(on: Member, more: Partial<LeaderCallsOptions> = {}): LeaderCalls 
     quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 100, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
     votersShortOfSpace: () => fullDisks,
-    currentLevel: () => 2,
+    currentLevel: () => MIN_FEATURE_LEVEL,
     requiredLevel: () => requiredLevel,
     now: () => now,
     identifyTimeoutMs: 100,
@@ -411,6 +412,29 @@ test('a feature level from another node is refused', async () => {
     error: { type: 'conflict', message: expect.stringContaining('only the leader') },
   });
   expect(leader.store.state.featureLevel).toBe(1);
+});
+
+describe('below the minimum feature level', () => {
+  const command = () => encodeCommand(writeOf([{ type: 'merge', tree: 'data', leaves: [['/a', '1']] }]));
+  const held = () => calls(leader, { currentLevel: () => leader.store.state.featureLevel });
+
+  test('a write waits, and is appended after the entry that raises the level', async () => {
+    const write = held().executeForwarded({ type: 'propose', command: command() });
+    const raise = await leader.node.propose(
+      encodeCommand({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }),
+    );
+    const index = raise.type === 'done' ? raise.logId.index : 0;
+    expect(await write).toMatchObject({ type: 'done', logId: { index: index + 1 } });
+  });
+
+  test('a write and a preview are refused if the level does not rise', async () => {
+    await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL - 1 }));
+    const { lastLog } = leader.node.status();
+    const error = { type: 'noLink', message: expect.stringContaining('has not reached feature level 9') };
+    expect(await held().execute({ type: 'propose', command: command() })).toEqual({ type: 'refused', error });
+    expect(await held().admit(command())).toEqual(error);
+    expect(leader.node.status().lastLog).toEqual(lastLog);
+  });
 });
 
 describe('the maximum size of the state', () => {
