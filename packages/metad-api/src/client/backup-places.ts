@@ -1,4 +1,4 @@
-// A place is a folder, or a prefix in a bucket. From feature level 6 on, the cluster records the last backup of each.
+// A place is a folder, or a prefix in a bucket. The cluster records the last backup of each.
 
 /** The longest name of a place, in characters. */
 export const MAX_PLACE_NAME_LENGTH = 200;

@@ -3,7 +3,10 @@ import type { BackupPlace, LastBackup } from './backup-places.ts';
 import type { Comparison, LastRepair } from './comparison.ts';
 import { isRecord } from './documents.ts';
 
-/** What a node knows about itself and its cluster. Members of release 0.1.0 have null for what they don't report. */
+/**
+ * What a node knows about itself and its cluster. In the list of members, the status of an invited learner does not have
+ * the optional fields, because that node is not trusted.
+ */
 export interface ClusterStatus {
   readonly id: number;
   /** `Leader`, `Follower`, `Learner`, `Candidate`, or `Shutdown` for a quarantined node, whose data can't be trusted. */
@@ -12,10 +15,10 @@ export interface ClusterStatus {
   readonly current_leader: number | null;
   readonly last_log_index: number;
   /** The term of the last entry in the log. */
-  readonly last_log_term?: number | null;
+  readonly last_log_term?: number;
   readonly last_applied: { readonly index: number } | null;
   /** The version of the node's data. */
-  readonly version: number | null;
+  readonly version: number;
   /** The version of the program. */
   readonly release: string;
   readonly membership_config: {
@@ -34,12 +37,12 @@ export interface ClusterStatus {
   /** The feature level of the cluster, and the highest one that the node allows. */
   readonly feature_level: number;
   readonly max_feature_level: number;
-  readonly disk_free_bytes: number | null;
+  readonly disk_free_bytes: number;
   /** Whether the disk has no free space for more writes. */
   readonly disk_short: boolean;
   /** How many bytes of writes fit on each member's disk, as last reported. */
   readonly writable_bytes: ById<number>;
-  /** How many more voters may fail. */
+  /** How many more voters may fail. Null for an invited learner in the list of members. */
   readonly fault_tolerance: number | null;
   /** Whether the node was removed from the cluster. */
   readonly removed: boolean;
@@ -47,89 +50,89 @@ export interface ClusterStatus {
   readonly cluster: string | null;
   /** Why the node has no cluster yet. */
   readonly waits_for: string | null;
-  /** The version of the last erase in the node's state, and of the last one that has left its files. Since release 0.3.0. */
-  readonly erased_version?: number | null;
-  readonly cleared_version?: number | null;
-  /** What a rewrite of the node's files is doing, or why the last one failed. Since release 0.3.0. */
-  readonly rewrite?: string | null;
-  /** Threads of the node that don't respond, such as `http`. Since release 0.3.0. */
-  readonly stuck_threads?: readonly string[] | null;
-  /** What the node has refused because of overload in the last 30 s: `read` or `write`. Since release 0.10.0. */
-  readonly overloaded?: readonly string[] | null;
-  /** Log lines that the node has dropped since its start. Since release 0.3.0. */
-  readonly dropped_log_lines?: number | null;
-  /** Whether `metad --check` would refuse the node's files as they are now. Nodes up to release 0.6.0 don't report it. */
-  readonly config_invalid?: boolean | null;
-  /** Ports of the node that can be used without a token or without TLS. Since release 0.3.0. */
-  readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[] | null;
-  /** When each member last responded to the leader, in nanoseconds since 1970. Earlier releases pass it on as `{ text }`. */
-  readonly heartbeat?: ById<number | { readonly text: string } | null> | null;
-  /** `caughtUp` or `lastKnown` if the node serves reads, and otherwise the reason why it does not. Since release 0.10.0. */
-  readonly serving?: string | null;
-  /** Whether the node has not recently confirmed that it has all committed writes. This and the following: since release 0.4.0. */
-  readonly stale?: boolean | null;
+  /** The version of the last erase in the node's state, and of the last one that has left its files. */
+  readonly erased_version: number;
+  readonly cleared_version: number;
+  /** What a rewrite of the node's files is doing, or why the last one failed. */
+  readonly rewrite: string | null;
+  /** Threads of the node that don't respond, such as `http`. */
+  readonly stuck_threads: readonly string[];
+  /** What the node has refused because of overload in the last 30 s: `read` or `write`. */
+  readonly overloaded: readonly string[];
+  /** Log lines that the node has dropped since its start. */
+  readonly dropped_log_lines: number;
+  /** Whether `metad --check` would refuse the node's files as they are now. */
+  readonly config_invalid: boolean;
+  /** Ports of the node that can be used without a token or without TLS. */
+  readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[];
+  /** When each member last responded to the leader, in nanoseconds since 1970. */
+  readonly heartbeat?: ById<number | null> | null;
+  /** `caughtUp` or `lastKnown` if the node serves reads, and otherwise the reason why it does not. */
+  readonly serving: string;
+  /** Whether the node has not recently confirmed that it has all committed writes. */
+  readonly stale: boolean;
   /** Why the node can't sync its log. Null: it can. */
-  readonly sync_fault?: string | null;
+  readonly sync_fault: string | null;
   /** Whether another process holds the write lock of the node's state database, so that the node applies nothing. */
-  readonly state_locked?: boolean | null;
+  readonly state_locked: boolean;
   /** The size of the state's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0. */
-  readonly blocked_wal_bytes?: number | null;
+  readonly blocked_wal_bytes: number;
   /** The node's recent fsync time, its round trip to a quorum, and the pauses of its process. */
-  readonly delays_ms?: { readonly disk: number; readonly network: number; readonly process: number } | null;
+  readonly delays_ms: { readonly disk: number; readonly network: number; readonly process: number };
   /** The node's round trip to each other voter that responds. */
-  readonly round_trips_ms?: ById<number | null> | null;
+  readonly round_trips_ms: ById<number | null>;
   /** The settings that must allow for the round trips. */
-  readonly timeouts_ms?: { readonly election_timeout: number; readonly propose_timeout: number } | null;
+  readonly timeouts_ms: { readonly election_timeout: number; readonly propose_timeout: number };
   /** On the leader: the members that are waiting for a snapshot. */
-  readonly snapshots_to?: readonly number[] | null;
+  readonly snapshots_to?: readonly number[];
   /** On the leader: the voters that do not count toward a quorum for writes, each with the reason. */
   readonly write_obstacles?: Readonly<
     Record<string, 'unreachable' | 'brokenDisk' | 'fullDisk' | 'snapshot' | 'behind'>
-  > | null;
+  >;
   /** On the leader: the voters that do not get the leadership despite a higher priority, each with the reason. */
-  readonly passed_over?: Readonly<Record<string, 'cutsOff' | 'unstable'>> | null;
+  readonly passed_over?: Readonly<Record<string, 'cutsOff' | 'unstable'>>;
   /** The preference for this node as the leader. */
-  readonly leader_priority?: number | null;
+  readonly leader_priority?: number;
   /** If the node is slow: its main delay, and the same delay on the fastest other voter. */
-  readonly slow?: {
+  readonly slow: {
     readonly cause: 'disk' | 'network' | 'process';
     readonly delay_ms: number;
     readonly fastest_ms: number;
   } | null;
   /** The size of the state, and its limit while this node leads (0 = no limit). */
-  readonly state_bytes?: number | null;
-  readonly max_state_bytes?: number | null;
+  readonly state_bytes?: number;
+  readonly max_state_bytes?: number;
   /** How far the node's clock is ahead of the cluster's time. Negative: it is behind. */
-  readonly clock_skew_ms?: number | null;
+  readonly clock_skew_ms: number | null;
   /** Whether most of its voters belong to another cluster now, as after a restore. Then `removed` is true as well. */
-  readonly left_behind?: boolean | null;
+  readonly left_behind?: boolean;
   /** Nodes of other clusters that have taken this node for a member of theirs in the last seconds. */
-  readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
+  readonly strays?: readonly { readonly id: number; readonly host: string }[];
   /** The invited learners: untrusted read replicas that joined by an invitation. */
-  readonly invited?: ById<InvitedLearner> | null;
-  /** Where the node serves the web console. Nodes up to release 0.4.0 don't report it. */
+  readonly invited?: ById<InvitedLearner>;
+  /** Where the node serves the web console. */
   readonly console_url?: string | null;
-  /** The invited learners that this node has refused in the last seconds, up to 32. Nodes up to release 0.4.0 don't report it. */
-  readonly refused_learners?: readonly RefusedLearner[] | null;
-  /** The things that expire soon or have expired, up to 20 of each kind. Nodes up to release 0.4.0 don't report it. */
-  readonly expiries?: readonly Expiry[] | null;
-  /** The last backup that was stored in a folder or a bucket. Null: none is recorded. Nodes up to release 0.4.0 don't report it. */
+  /** The invited learners that this node has refused in the last seconds, up to 32. */
+  readonly refused_learners?: readonly RefusedLearner[];
+  /** The things that expire soon or have expired, up to 20 of each kind. */
+  readonly expiries: readonly Expiry[];
+  /** The last backup that was stored in a folder or a bucket. Null: none is recorded. */
   readonly last_backup?: LastBackup | null;
-  /** The last backup in each place, by name. Null: the feature level is below 6. Nodes up to release 0.5.0 don't report it. */
+  /** The last backup in each place, by name. */
   readonly backup_places?: readonly BackupPlace[] | null;
-  /** The last consistency check of the nodes' rows since this node's start. This and the next five: since release 0.6.0. */
+  /** The last consistency check of the nodes' rows since this node's start. */
   readonly comparison?: Comparison | null;
   /** Whether no consistency check has decided about this node's rows in the planned time. */
-  readonly comparison_overdue?: boolean | null;
+  readonly comparison_overdue: boolean;
   /** Why the node has set its state aside and serves nothing, and what its repair waits for. */
-  readonly damage?: string | null;
+  readonly damage: string | null;
   /** The other members that request a repair. */
-  readonly repairing?: readonly number[] | null;
-  readonly last_repair?: LastRepair | null;
+  readonly repairing?: readonly number[];
+  readonly last_repair: LastRepair | null;
   /** The node whose snapshot this node has installed, as long as no consistency check has confirmed those rows. */
-  readonly unconfirmed_copy_of?: number | null;
+  readonly unconfirmed_copy_of: number | null;
   /** The unreachable members, each with the reason why it gave no status. Only the node that serves `members` has it. */
-  readonly silent?: ById<Silence> | null;
+  readonly silent?: ById<Silence>;
 }
 
 /** Something that must be replaced, because its expiry stops service. */

@@ -46,10 +46,7 @@ export interface FleetActivity {
 /** Longer than a node waits for the other members. */
 const GUESTS_ATTEMPT_MS = 12_000;
 
-/**
- * Counts and lists many hosts, with the activity and the state of their guests: `manage.fleet`. A node of release 0.3.0
- * or older gives `notFound`.
- */
+/** Counts and lists many hosts, with the activity and the state of their guests: `manage.fleet`. */
 export class Fleet {
   readonly #calls: ManageCalls;
 
@@ -75,8 +72,6 @@ export class Fleet {
    * Counts the guests in each network by state, using the members' request logs. A guest is `served` or `refused`
    * depending on its last read, or `silent` if it has not read for 10 minutes. A guest that reports that it could not
    * apply a change is also counted as `failed`.
-   *
-   * Fails with `notFound` at a node up to release 0.4.0.
    */
   async guests(options: CallOptions = {}): Promise<GuestCounts> {
     const document = await this.#calls.ask(
@@ -89,8 +84,6 @@ export class Fleet {
   /**
    * Counts the hosts in each network by state: `served`, `refused`, `silent` (no read for 10 minutes) and `failed`
    * (could not apply a change). The counts may be a few seconds old.
-   *
-   * Fails with `notFound` at a node up to release 0.4.0.
    */
   async states(options: ManageReadOptions = {}): Promise<FleetStates> {
     return expectDocument(await this.#read('states', {}, options), isStates, 'the counts of hosts by state');
@@ -99,8 +92,6 @@ export class Fleet {
   /**
    * Returns one page of hosts, each with a status that shows whether its requests are being served. The options filter
    * and sort the list.
-   *
-   * Fails with `notFound` at a node up to release 0.4.0.
    */
   async roster(given: RosterOptions = {}): Promise<RosterPage> {
     const {

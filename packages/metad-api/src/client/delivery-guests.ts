@@ -38,8 +38,6 @@ export interface StateTally {
 /**
  * Counts the guests of one network. A guest is a host, whatever its addresses, or an address without a host that has a
  * mapping or rules (or has just lost them). Each counts once, whichever nodes it queries.
- *
- * A node of release 0.5.0 counts each address of a host, and sends none of the optional fields.
  */
 export interface NetworkGuests {
   readonly network: string;
@@ -50,13 +48,13 @@ export interface NetworkGuests {
   /** Whether so many are refused that `metadctl check health` shows a warning. */
   readonly lockedOut: boolean;
   /** The number of guests that say that they could not apply a change. */
-  readonly failed?: number;
+  readonly failed: number;
   /** The failed guests by step, the commonest first. */
-  readonly steps?: readonly { readonly step: ClaimStep; readonly count: number }[];
+  readonly steps: readonly { readonly step: ClaimStep; readonly count: number }[];
   /** The guests that are hosts. `/v1/states` has the same numbers. */
-  readonly hosts?: StateTally;
+  readonly hosts: StateTally;
   /** The other guests. A silent one is counted only if it has failed. */
-  readonly addressesWithoutHost?: StateTally;
+  readonly addressesWithoutHost: StateTally;
 }
 
 export interface GuestCounts {

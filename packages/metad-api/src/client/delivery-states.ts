@@ -67,11 +67,7 @@ export interface RosterOptions extends PageOptions {
   readonly network?: string | undefined;
   /** Lists only the hosts of this tenant. */
   readonly tenant?: string | undefined;
-  /**
-   * Lists only the hosts that use this profile.
-   *
-   * A node of release 0.7.0 ignores this filter.
-   */
+  /** Lists only the hosts that use this profile. */
   readonly profile?: string | undefined;
   /**
    * Lists only the hosts in this state: `served` or `refused` (the result of the guest's last read), `silent` (no read
@@ -81,8 +77,6 @@ export interface RosterOptions extends PageOptions {
   /**
    * Lists only the hosts with this reboot state, which tells whether the VM can reboot while the cluster is down:
    * `safe`, `at-risk` or `unknown`. A host for which no gateway reports a running VM is `unknown`.
-   *
-   * A node of release 0.6.0 ignores this filter.
    */
   readonly reboot?: RebootState | undefined;
   /**
@@ -91,11 +85,7 @@ export interface RosterOptions extends PageOptions {
   readonly sort?: RosterSort | undefined;
   /** If true, sorts in descending order. */
   readonly descending?: boolean | undefined;
-  /**
-   * If true, sorts numbers within names numerically, so that `web-2` comes before `web-10`.
-   *
-   * A node of release 0.5.0 ignores it.
-   */
+  /** If true, sorts numbers within names numerically, so that `web-2` comes before `web-10`. */
   readonly natural?: boolean | undefined;
 }
 

@@ -55,13 +55,10 @@ export interface Reach {
   readonly ranges: number;
   /** False: the write has more changes than a preview lists, and the numbers are estimates. */
   readonly exact: boolean;
-  /**
-   * The number of guests that sent a request in the last 24 hours, and that the write would refuse. Absent from a node of
-   * release 0.4.0.
-   */
-  readonly refused?: number;
+  /** The number of guests that sent a request in the last 24 hours, and that the write would refuse. */
+  readonly refused: number;
   /** False: requests may be missing, so `refused` may be too low. A warning of the preview says why. */
-  readonly refusedExact?: boolean;
+  readonly refusedExact: boolean;
 }
 
 /**
@@ -85,7 +82,7 @@ export interface GuestRequest {
   readonly identified: boolean;
   /** The host that has the address now, if it already had it at the time of the request. */
   readonly host: string | null;
-  /** Only for a MAC address: the gateway of this request. A node of release 0.6.0 knows that only of the last one. */
+  /** Only for a MAC address: the gateway of this request. */
   readonly gateway?: string;
   /** The name that the gateway has given for its VM. Any text, and not always a valid name of a host. */
   readonly vm?: string;
@@ -104,7 +101,7 @@ export interface GuestRequest {
   readonly count: number;
   /** Why the request was refused. The guest was not told. */
   readonly reason: string | null;
-  /** The `reason` as a code with facts, if a VM was not enrolled. Nodes of release 0.7.0 send none. */
+  /** The `reason` as a code with facts, if a VM was not enrolled. */
   readonly notEnrolled?: NotEnrolled;
   /** The guest's last statement that it has applied a response for this path, or has failed to. */
   readonly claim?: Claim;
@@ -174,19 +171,16 @@ export interface RolloutHost<State extends AppliedState = RolloutState> {
   readonly waiting: boolean;
   /** Why the state is unknown, or why the host's last request was refused. */
   readonly reason: string | null;
-  /** The later version that has replaced a change that the host does not have. Absent from a node of release 0.4.0. */
-  readonly supersededBy?: number | null;
+  /** The later version that has replaced a change that the host does not have. */
+  readonly supersededBy: number | null;
   /** Only with `applied: true`: the guest's last claim for this path. The claim of a failed host specifies the step. */
   readonly claim?: Claim | null;
   /**
    * Only with `applied: true`: the earlier version since which a failed host has been failing. An undo won't fix such a
-   * host. Null for any other host, and absent from a node of release 0.5.0.
+   * host. Null for any other host.
    */
   readonly failingSince?: number | null;
-  /**
-   * Only with `applied: true`: whether a failed host has lost its access. `reason` says how. Absent from a node of
-   * release 0.5.0.
-   */
+  /** Only with `applied: true`: whether a failed host has lost its access. `reason` says how. */
   readonly lockedOut?: boolean;
 }
 
@@ -202,19 +196,13 @@ export interface Rollout<State extends AppliedState = RolloutState> {
    * assumed to affect every host.
    */
   readonly exact: boolean;
-  /** The version whose changes are not known, if `exact` is false. Absent from release 0.4.0. */
-  readonly unkept?: number | null;
-  /**
-   * A later version that has replaced a change before a host got it. Then waiting can't help. Absent from release
-   * 0.4.0.
-   */
-  readonly supersededBy?: number | null;
+  /** The version whose changes are not known, if `exact` is false. */
+  readonly unkept: number | null;
+  /** A later version that has replaced a change before a host got it. Then waiting can't help. */
+  readonly supersededBy: number | null;
   /** The number of hosts in each state. `applied` and `failed` are present only with `applied: true`. */
   readonly counts: Readonly<Record<RolloutState, number> & { applied?: number; failed?: number }>;
-  /**
-   * Only with `applied: true`: how many of the failed hosts were failing before this version. Absent from a node of
-   * release 0.5.0.
-   */
+  /** Only with `applied: true`: how many of the failed hosts were failing before this version. */
   readonly failingBefore?: number;
   readonly hosts: readonly RolloutHost<State>[];
   readonly truncated: boolean;
@@ -259,8 +247,7 @@ const MAX_PAGE_READERS = 1000;
 
 /**
  * Answers the questions about delivery, as `manage.audience`: who can see a path, who has sent requests, and who has a
- * version. The name has nothing to do with the audience of an identity token. A node of release 0.3.0 or older gives
- * `notFound`.
+ * version. The name has nothing to do with the audience of an identity token.
  *
  * @example
  * const { version } = await manage.data.merge('/roles/web', { release: '42' });
@@ -313,7 +300,6 @@ export class Audience {
    * which hosts have applied the changes. Fails with `gone` if the version is no longer in the history.
    */
   rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
-  /** With `applied: true`, a node of release 0.4.0 gives `invalid`. */
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
   async rollout(version: number, given: Partial<AppliedOptions> = {}): Promise<Rollout<AppliedState>> {
     const { states, activeSeconds, pauseSeconds, limit, applied, ...options } = checkOptions(given, {

@@ -103,8 +103,8 @@ export interface Diff {
   readonly records?: readonly RecordChange[];
   /** Whether `changes` is incomplete because of the limit. */
   readonly truncated: boolean;
-  /** Pass it to get the next page. Null on the last page. Absent up to release 0.7.0. */
-  readonly cursor?: string | null;
+  /** Pass it to get the next page. Null on the last page. */
+  readonly cursor: string | null;
 }
 
 /** A branch of the data tree that a path of the metadata API shows, directly or through the mapping. */
@@ -149,11 +149,11 @@ export interface Refusal {
 export interface Explanation {
   readonly version: number;
   readonly ip: string;
-  /** The host that has the address. Nodes of release 0.2.0 send none of `host`, `network` and `range`. */
-  readonly host?: string | null;
-  readonly network?: string;
+  /** The host that has the address. */
+  readonly host: string | null;
+  readonly network: string;
   /** The range that serves the address. */
-  readonly range?: string | null;
+  readonly range: string | null;
   /** Set if the path is served from the host's boot files. */
   readonly bootFiles?: readonly string[];
   /** The entries of `bootFiles` that come from profiles, as in `ManagedHost`. */
@@ -165,8 +165,7 @@ export interface Explanation {
   readonly mapping: number | null;
   readonly branches: readonly ExplainedBranch[];
   readonly truncated: boolean;
-  /** Since release 0.4.0. */
-  readonly refusals?: readonly Refusal[];
+  readonly refusals: readonly Refusal[];
   /** The response to a request that meets none of the `refusals`. */
   readonly answer: { readonly status: number; readonly document: unknown; readonly truncated: boolean };
 }

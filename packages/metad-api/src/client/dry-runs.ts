@@ -16,8 +16,6 @@ import {
 import { segmentOf, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
 import type { NetworkSettings, SessionMode } from './managed-records.ts';
-import { MetadError } from './metad-error.ts';
-import { isMissingRoute } from './older-nodes.ts';
 import type { Warned } from './problem-details.ts';
 
 /** What a write would do. A new host will get other ids than those in the preview. */
@@ -28,14 +26,11 @@ export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'trunca
   /** Whether the write could be undone. */
   readonly undo: boolean;
   /**
-   * How many hosts, addresses and ranges the write affects. Present if the option `reach` requested it, the credential may
-   * read hosts and rules, and the node is newer than release 0.3.0.
+   * How many hosts, addresses and ranges the write affects. Present if the option `reach` requested it, and the
+   * credential may read hosts and rules.
    */
   readonly reach?: Reach;
-  /**
-   * The hosts, addresses and ranges that gain or lose a value. This and the next two fields come only with `reach`,
-   * and only from a node newer than release 0.4.0.
-   */
+  /** The hosts, addresses and ranges that gain or lose a value. This and the next two fields come only with `reach`. */
   readonly effects?: readonly AccessEffect[];
   /** Whether more mappings and rules change than the node has compared. */
   readonly effectsTruncated?: boolean;
@@ -85,12 +80,11 @@ export interface PreviewOptions extends CallOptions {
 }
 
 /**
- * Previews of writes: `manage.dryRun`. Each fails as its write would. It resolves to null if the node runs a release without
- * previews, and never writes.
+ * Previews of writes: `manage.dryRun`. Each fails as its write would, and never writes.
  *
  * @example
  * const preview = await manage.dryRun.batch({ do: [{ delete: '/v1/hosts/web-1' }] });
- * console.log(preview?.warnings);
+ * console.log(preview.warnings);
  */
 export class DryRuns {
   readonly #calls: ManageCalls;
@@ -106,7 +100,7 @@ export class DryRuns {
   batch(
     batch: Batch<BatchOperation<JsonInput> | BatchPatch<JsonInput>>,
     options: PreviewOptions = {},
-  ): Promise<WritePreview | null> {
+  ): Promise<WritePreview> {
     return this.#ask({ method: 'POST', target: '/v1/batch-preview', body: batch }, options);
   }
 
@@ -114,7 +108,7 @@ export class DryRuns {
   async undo(
     version: number,
     given: PreviewOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
-  ): Promise<WritePreview | null> {
+  ): Promise<WritePreview> {
     const { overwrite, expose, ...options } = checkOptions(given, { overwrite: FLAG, expose: FLAG });
     return this.#ask(
       { method: 'POST', target: '/v1/undo-preview', body: { version, overwrite, expose } satisfies UndoBody },
@@ -129,53 +123,36 @@ export class DryRuns {
     name: string,
     settings: NetworkSettings | null,
     given: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
-  ): Promise<WritePreview | null> {
+  ): Promise<WritePreview> {
     const { onlyIf: condition, ...options } = checkOptions(given);
     const target = targetOf('/v1/networks-preview', segmentOf(name));
     const method = settings === null ? 'DELETE' : 'PUT';
-    const preview = await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
-    if (preview === null || preview.reach?.refused !== undefined) return preview;
-    // A node of release 0.4.0 wrongly says that a change of settings affects nobody, so its counts are dropped.
-    const { reach: _, ...rest } = preview;
-    return rest;
+    return this.#ask({ method, target, body: settings ?? undefined, condition }, options);
   }
 
-  /**
-   * Returns the changes and warnings that `manage.networks.patch` would cause, without writing anything.
-   *
-   * Resolves to null at a node up to release 0.6.0, which does not support this preview.
-   */
+  /** Returns the changes and warnings that `manage.networks.patch` would cause, without writing anything. */
   async networkPatch(
     name: string,
     changes: NetworkSettings,
     given: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
-  ): Promise<WritePreview | null> {
+  ): Promise<WritePreview> {
     const { onlyIf: condition, ...options } = checkOptions(given);
     const target = targetOf('/v1/networks-preview', segmentOf(name));
     return await this.#ask({ method: 'PATCH', target, body: changes, condition }, options);
   }
 
-  /**
-   * Previews a change to the settings that determine which clients must send a session token (as in EC2's IMDSv2).
-   *
-   * Resolves to null at a node up to release 0.4.0, which does not support this preview.
-   */
-  sessions(change: SessionChange, options: PreviewOptions = {}): Promise<WritePreview | null> {
+  /** Previews a change to the settings that determine which clients must send a session token (as in EC2's IMDSv2). */
+  sessions(change: SessionChange, options: PreviewOptions = {}): Promise<WritePreview> {
     return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
   }
 
-  async #ask(request: WriteRequest, given: PreviewOptions): Promise<WritePreview | null> {
+  async #ask(request: WriteRequest, given: PreviewOptions): Promise<WritePreview> {
     const { reach, brief, ...options } = checkOptions(given, { reach: FLAG, brief: FLAG });
     const query = [reach && 'reach=true', brief && 'brief=true'].filter(Boolean).join('&');
     const target = query === '' ? request.target : `${request.target}?${query}`;
-    try {
-      const { version, document } = await this.#calls.preview({ ...request, target }, options);
-      const { warningDetails, ...preview } = expectDocument(document, isPreview, 'the preview of a write');
-      return { version, ...preview, ...warningDetailsOf(preview.warnings, warningDetails) };
-    } catch (error) {
-      if (error instanceof MetadError && (isMissingRoute(error) || error.status === 405)) return null;
-      throw error;
-    }
+    const { version, document } = await this.#calls.preview({ ...request, target }, options);
+    const { warningDetails, ...preview } = expectDocument(document, isPreview, 'the preview of a write');
+    return { version, ...preview, ...warningDetailsOf(preview.warnings, warningDetails) };
   }
 }
 

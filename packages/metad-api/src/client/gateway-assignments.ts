@@ -22,7 +22,7 @@ export interface AssignmentChange {
   readonly force?: boolean | undefined;
   /** After a restore: lets the gateways replace their assignments with this cluster's assignments. */
   readonly accept?: boolean | undefined;
-  /** Returns the result, and changes nothing. A node of release 0.8.0 refuses this with status 400. */
+  /** Returns the result, and changes nothing. */
   readonly dryRun?: boolean | undefined;
 }
 

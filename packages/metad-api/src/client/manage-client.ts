@@ -73,14 +73,10 @@ export interface HistoryOptions extends ManageReadOptions {
   readonly partial?: boolean | undefined;
   /**
    * Lists only the versions whose author contains this text, ignoring case.
-   *
-   * A node of release 0.3.0 ignores this filter.
    */
   readonly author?: string | undefined;
   /**
    * If true, the result also has the names of the hosts whose mappings or access rules were changed.
-   *
-   * A node of release 0.5.0 ignores this option.
    */
   readonly owners?: boolean | undefined;
 }
@@ -95,7 +91,7 @@ export interface ErasePreview {
   /**
    * The hidden values at or below the path. A value is hidden while there are values below it, as `/a` is while `/a/b`
    * exists. `erased` says whether `erase` would remove them too: it does if the cluster's feature level is 4 or higher.
-   * Absent if there are no hidden values, or if the node has release 0.3.0.
+   * Absent if there are no hidden values.
    */
   readonly hidden?: { readonly count: number; readonly erased: boolean };
 }

@@ -74,7 +74,7 @@ export class ManagedBackups {
 
   /**
    * Removes the record of a backup destination (a folder or a bucket prefix), so that no more backups are expected there.
-   * Needs the scope `admin` and feature level 6.
+   * Needs the scope `admin`.
    */
   async retireBackupPlace(name: string, options: CallOptions = {}): Promise<void> {
     const target = targetOf('/v1/cluster/backup-places', '', { name: check('the name', name, TEXT) });

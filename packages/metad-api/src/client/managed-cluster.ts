@@ -95,7 +95,7 @@ export interface NewInvitation extends Invitation {
 export interface MembershipOptions extends CallOptions {
   /**
    * The result of `status()` from which you computed the change. If the members or the leader have changed since, the
-   * call fails with `preconditionFailed`. Nodes up to release 0.9.0 ignore this condition.
+   * call fails with `preconditionFailed`.
    */
   readonly basedOn?: Pick<ClusterStatus, 'current_term' | 'membership_config'> | undefined;
 }
@@ -164,7 +164,7 @@ export class ManagedCluster extends ManagedBackups {
 
   /**
    * Creates an invitation: a secret with which learners join the cluster by themselves. The client does not retry after
-   * a lost response, because the secret is shown only once. Needs the scope `admin` and feature level 4.
+   * a lost response, because the secret is shown only once. Needs the scope `admin`.
    */
   async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
     const document = await this.#calls.ask(
@@ -232,8 +232,7 @@ export class ManagedCluster extends ManagedBackups {
   /**
    * Runs a consistency check, in which the nodes compare hashes of their data. If a voter handles the call, the result
    * covers all members. If a learner handles it, the result covers only the voters. To resolve a mismatch, set `trust`
-   * to the id of a voter whose data is correct; every node with different data then replaces its own copy. Needs
-   * feature level 6.
+   * to the id of a voter whose data is correct; every node with different data then replaces its own copy.
    */
   async compare(given: CallOptions & { readonly trust?: number | undefined } = {}): Promise<Comparison> {
     const { trust, ...options } = checkOptions(given);

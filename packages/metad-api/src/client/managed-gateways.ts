@@ -40,9 +40,9 @@ export interface ManagedGatewayKey {
 
 export interface NewGateway {
   readonly networks: readonly string[];
-  /** The bridges and VLANs of `networks`, as in its file. No other network is then assigned there. It needs feature level 8. */
+  /** The bridges and VLANs of `networks`, as in its file. No other network is then assigned there. */
   readonly segments?: readonly AssignedNetwork[];
-  /** The bridges on which it may be assigned networks, as in its file. `*` matches any text. It needs feature level 8. */
+  /** The bridges on which it may be assigned networks, as in its file. `*` matches any text. */
   readonly managedBridges?: readonly string[];
   /** An Ed25519 public key, as PEM. */
   readonly publicKey: string;
@@ -101,7 +101,7 @@ export interface GatewayProblem {
   readonly message: string;
 }
 
-/** The condition of one gateway. Fields from its report are null if it has sent none, as with release 0.6.0. */
+/** The condition of one gateway. Fields from its report are null if it has sent none. */
 export interface GatewayStatus {
   readonly name: string;
   readonly state: GatewayState;
@@ -117,7 +117,7 @@ export interface GatewayStatus {
   readonly addresses: readonly string[];
   /** The fingerprint of the key that it last used: see `ManagedGatewayKey`. Null if `lastContactMs` is. */
   readonly key: string | null;
-  /** Its release, such as `0.7.0`. Untrusted text. */
+  /** Its release, such as `0.10.0`. Untrusted text. */
   readonly release: string | null;
   /** Whether its guard is in place. */
   readonly guard: boolean | null;
@@ -169,7 +169,7 @@ export interface GatewayStatusList {
   readonly gateways: readonly GatewayStatus[];
   /** The members that have not reported from which gateways they receive heartbeats. */
   readonly unresponsive: readonly UnresponsiveNode[];
-  /** Absent if no network enrolls or refuses VMs, and up to release 0.7.0. */
+  /** Absent if no network enrolls or refuses VMs. */
   readonly enrollment?: readonly NetworkEnrollment[];
   /** The newest revision of assignments that the node knows. Absent before the first. */
   readonly revision?: number;
@@ -187,7 +187,7 @@ export interface GatewayDetails extends GatewayStatus {
   readonly assigned?: readonly AssignedNetwork[];
 }
 
-/** The gateways on hypervisors, which identify guests by their NICs: `manage.gateways`. It needs feature level 6. */
+/** The gateways on hypervisors, which identify guests by their NICs: `manage.gateways`. */
 export class ManagedGateways {
   readonly #calls: ManageCalls;
 
@@ -226,7 +226,7 @@ export class ManagedGateways {
 
   /**
    * Changes the assignments of one or more gateways in one write. An assignment specifies which networks a gateway
-   * serves, and which nodes it prefers. The call is safe to repeat. Needs feature level 8.
+   * serves, and which nodes it prefers. The call is safe to repeat.
    */
   async assign(change: AssignmentChange, options: WriteOptions = {}): Promise<AssignmentResult> {
     try {
@@ -257,11 +257,7 @@ export class ManagedGateways {
     return pollUntilApplied(this, check('the result', result, FIELDS), checkOptions(options));
   }
 
-  /**
-   * Returns the status of all gateways. Needs no quorum.
-   *
-   * Fails with `notFound` at a node up to release 0.6.0.
-   */
+  /** Returns the status of all gateways. Needs no quorum. */
   async status(options: CallOptions = {}): Promise<GatewayStatusList> {
     const document = await this.#calls.ask({ method: 'GET', target: STATUS_PATH }, options);
     return expectDocument(document, isStatusList, 'the status of gateways');
@@ -276,8 +272,7 @@ export class ManagedGateways {
   /**
    * If `off` is true, marks a gateway as intentionally switched off, so that its missing heartbeats are not reported as
    * a problem. If `off` is false, removes the mark. The mark is also removed when the gateway restarts, or sends a
-   * heartbeat more than an hour after it was marked. The call does not increase the data version. Needs feature level
-   * 7.
+   * heartbeat more than an hour after it was marked. The call does not increase the data version.
    */
   async setOff(name: string, off: boolean, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: statusTargetOf(name), body: { off } }, options);

@@ -57,8 +57,8 @@ export interface OrphanList {
   readonly hosts: readonly { readonly name: string; readonly id: string; readonly enrolled: Enrolled }[];
   /** How many enrolled hosts were checked. */
   readonly enrolled: number;
-  /** The hosts whose VM may be gone or changed. They are not in `hosts`. Absent up to release 0.7.0. */
-  readonly doubtful?: readonly { readonly name: string; readonly condition: HostCondition }[];
+  /** The hosts whose VM may be gone or changed. They are not in `hosts`. */
+  readonly doubtful: readonly { readonly name: string; readonly condition: HostCondition }[];
   /** The gateways that list only UUIDs, as in release 0.7.0. With such gateways, `doubtful` may be incomplete. */
   readonly uuidsOnly?: readonly string[];
 }
@@ -112,23 +112,23 @@ export interface ManagedHost extends Grant, HostMembers {
 export interface HostPatch extends HostMemberChanges {
   /** Replaces the IP addresses. */
   readonly addresses?: readonly string[] | undefined;
-  /** Replaces the MAC addresses. Needs feature level 6. */
+  /** Replaces the MAC addresses. */
   readonly macs?: readonly string[] | undefined;
   /** The networks in which a credential with the scope `addresses` may bind an address to the host. */
   readonly networks?: readonly string[] | undefined;
-  /** Replaces the list of profiles. Needs feature level 7. */
+  /** Replaces the list of profiles. */
   readonly profiles?: readonly string[] | undefined;
   /** Default for a new host: `{ node: '/nodes/NAME' }`. */
   readonly mapping?: Mapping | undefined;
   readonly rules?: Grant['rules'] | undefined;
-  /** Replaces these items of the host's `next`. Needs feature level 4. */
+  /** Replaces these items of the host's `next`. */
   readonly next?: Readonly<Record<string, Grant>> | undefined;
   /** Replaces the host's data, at `/nodes/NAME`. */
   readonly data?: JsonInput | undefined;
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
   /** Null: the host gets no identity tokens. */
   readonly identity?: (Pick<HostIdentity, 'audiences'> & Partial<HostIdentity>) | null | undefined;
-  /** Makes an enrolled host serve the VM with this UUID. Needs the scope `admin`, and feature level 8. */
+  /** Makes an enrolled host serve the VM with this UUID. Needs the scope `admin`. */
   readonly reattach?: { readonly uuid: string; readonly proof?: string | undefined } | undefined;
   /** Takes the addresses from their owners. Without it, a taken address fails with status 409. */
   readonly takeOver?: boolean | undefined;
@@ -150,19 +150,13 @@ export interface HostListOptions extends PageOptions {
   /**
    * Lists only the hosts whose name or addresses contain this text, ignoring case. For an enrolled (automatically
    * registered) VM, the search also covers the VM's name, UUID and default host name.
-   *
-   * A node of release 0.3.0 ignores this filter.
    */
   readonly search?: string | undefined;
   /** Lists only the hosts in this network. */
   readonly network?: string | undefined;
   /** Lists only the hosts that use this profile. */
   readonly profile?: string | undefined;
-  /**
-   * Lists only the hosts of this tenant.
-   *
-   * A node of release 0.7.0 refuses this filter.
-   */
+  /** Lists only the hosts of this tenant. */
   readonly tenant?: string | undefined;
   /** Lists only the host that has this address. */
   readonly address?: string | undefined;
@@ -173,8 +167,6 @@ export interface HostListOptions extends PageOptions {
   /**
    * If true, adds the field `condition`, which shows whether a host record still matches a VM that the hypervisors'
    * gateways report.
-   *
-   * A node of release 0.7.0 ignores this option.
    */
   readonly conditions?: boolean | undefined;
 }
@@ -212,8 +204,6 @@ export class ManagedFileOwners<
    * Reads a boot file, such as `user-data`, exactly as it was stored for this host or profile. Files that a host
    * inherits from a profile are not returned. To read an earlier revision of the file, pass the `sha256` that the
    * history lists for it. The result has `found: false` if that revision is no longer kept.
-   *
-   * With `sha256`, a node up to release 0.4.0 also returns `found: false`.
    */
   async file(
     name: string,
@@ -305,7 +295,6 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
    * deleted. The node requests a list of VMs from the gateway on each hypervisor that serves the hosts' networks. If
    * any list is missing or incomplete, the call fails with status 409, because a VM could still exist there. When you
    * delete the listed hosts, pass the returned `version` in `onlyIf`, so that a host that has changed since is kept.
-   * Needs feature level 7.
    */
   async orphans(
     given: CallOptions & { readonly network?: string | undefined } = {},

@@ -34,7 +34,7 @@ export interface ProfileSettings {
   readonly tenant?: string | undefined;
   /**
    * Whether its `user-data` and `vendor-data` are merged with the files of a host's earlier profiles, instead of
-   * replacing them. Needs the scope `admin`, and feature level 8.
+   * replacing them. Needs the scope `admin`.
    */
   readonly merge?: boolean | undefined;
 }

@@ -77,7 +77,7 @@ interface Collection<Item, Options> {
 
 const MAX_PAGE_ITEMS = 1000;
 
-/** A collection that is read in pages. It needs feature level 3. */
+/** A collection that is read in pages. */
 export class ManagedList<Item, Options extends PageOptions = PageOptions> {
   protected readonly calls: ManageCalls;
   protected readonly collection: Collection<Item, Options>;
@@ -157,8 +157,7 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
 export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSettings> {
   /**
    * Changes the network settings that are listed in `changes`, and keeps the other settings. If no settings are stored
-   * for the network yet, the call creates them; pass `onlyIf: 'present'` to make it fail instead. Needs feature level
-   * 7.
+   * for the network yet, the call creates them; pass `onlyIf: 'present'` to make it fail instead.
    */
   async patch(name: string, changes: NetworkSettings, given: TreeWriteOptions = {}): Promise<WriteResult> {
     const { onlyIf, ...options } = checkOptions(given);

@@ -58,8 +58,6 @@ export interface LeavesOptions extends ManageReadOptions {
    * If true, also lists hidden values. A hidden value is a stored value that normal reads omit because its path also
    * has children, such as `/a` while `/a/b` exists. Use this option to initialize a copy that you update with
    * `manage.follow`, which also reports changes to hidden values.
-   *
-   * Fails with `invalid` at a node before release 0.9.0.
    */
   readonly includeHidden?: boolean | undefined;
 }
@@ -238,8 +236,6 @@ export class ManagedTree {
    * reads omit because its path also has children, such as `/a` while `/a/b` exists. Returns null if the credential
    * does not have the scope `read` for the path. `manage.mapping` does not support this method, and always returns
    * null.
-   *
-   * A node before release 0.4.0 also causes the result null.
    */
   async hidden(path = '/', options: ManageReadOptions = {}): Promise<HiddenValues | null> {
     const values = new Map<string, string | null>();

@@ -177,7 +177,7 @@ function memberOf(
     status,
     noAnswer,
     lag: hasHiddenStatus ? countUnreplicated(id, leader) : lagOf(status, leader),
-    isStale: status === null ? hasHiddenStatus && isUnheard(id, leader) : isStaleBy(status, leader),
+    isStale: status === null ? hasHiddenStatus && isUnheard(id, leader) : status.stale,
     damage,
     isWorking: runs && !facts.brokenDisk,
     obstacle: findWriteObstacle((one) => facts[one] || leader?.write_obstacles?.[id] === one),
@@ -264,7 +264,7 @@ function roleOf({
 
 /** Returns how many of the leader's entries a member has not applied, by its own status. Null if that is unknown. */
 function lagOf(status: ClusterStatus | null, leader: ClusterStatus | null): number | null {
-  if (status === null || leader === null || isInferred(status)) return null;
+  if (status === null || leader === null) return null;
   return Math.max(0, leader.last_log_index - (status.last_applied?.index ?? 0));
 }
 
@@ -276,42 +276,20 @@ function countUnreplicated(id: number, leader: ClusterStatus | null): number | n
   return leader?.replication ? leader.last_log_index - (leader.replication[id]?.index ?? 0) : null;
 }
 
-/**
- * Whether a member that gave this status is stale. Nodes before release 0.4.0 don't say so themselves. Such a node is
- * considered stale if it knows no leader, or if it lags and has stopped responding to the leader.
- */
-function isStaleBy(status: ClusterStatus, leader: ClusterStatus | null): boolean {
-  if (typeof status.stale === 'boolean') return status.stale;
-  if (isInferred(status)) return false;
-  return status.current_leader === null || (lagOf(status, leader) !== 0 && isUnheard(status.id, leader));
-}
-
 /** The default time after which a node is stale. */
 const UNHEARD_NANOS = 5e9;
 
 /** Whether the member has stopped responding to the leader, as a member does while its disk hangs or is full. */
 function isUnheard(id: number, leader: ClusterStatus | null): boolean {
-  if (!leader?.heartbeat) return false;
-  const nanosOf = (node: number): number => {
-    const time = leader.heartbeat?.[node] ?? 0;
-    return typeof time === 'number' ? time : Number(time.text);
-  };
-  return nanosOf(leader.id) - nanosOf(id) > UNHEARD_NANOS;
-}
-
-/**
- * Whether the status is only inferred from the member's link. A member that runs release 0.1.0 with a cluster token
- * can't be queried for its status. Its lag stays unknown.
- */
-function isInferred(status: ClusterStatus | null): boolean {
-  return status !== null && 'inferred' in status;
+  const heartbeat = leader?.heartbeat;
+  return heartbeat ? (heartbeat[leader.id] ?? 0) - (heartbeat[id] ?? 0) > UNHEARD_NANOS : false;
 }
 
 /** A member with writes in progress is always some entries behind. */
 const SMALL_LAG = 100;
 
-export function hasCaughtUp({ lag, status, isStale, isConnected, damage }: Member): boolean {
-  return isConnected && !isStale && damage === null && (lag === null ? isInferred(status) : lag <= SMALL_LAG);
+export function hasCaughtUp({ lag, isStale, isConnected, damage }: Member): boolean {
+  return isConnected && !isStale && damage === null && lag !== null && lag <= SMALL_LAG;
 }
 
 export function countsForWrites({ obstacle }: Member): boolean {

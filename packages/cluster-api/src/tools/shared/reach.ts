@@ -24,12 +24,9 @@ export function describeReach({ hosts, addresses, ranges, exact }: Reach, hedge 
 export function joinReach(one: Reach | undefined, other: Reach | undefined): Reach | undefined {
   if (one === undefined || other === undefined) return one ?? other;
   const [kept, maybeNobody] = reachesNobody(one) ? [other, one] : [one, other];
-  const most = (name: 'hosts' | 'addresses' | 'ranges' | 'refused') =>
-    Math.max(one[name] ?? 0, other[name] ?? 0);
+  const most = (name: 'hosts' | 'addresses' | 'ranges' | 'refused') => Math.max(one[name], other[name]);
   const counts = { hosts: most('hosts'), addresses: most('addresses'), ranges: most('ranges') };
   const exact = kept.exact && reachesNobody(maybeNobody);
-  // `refused` counts the guests that a write would lock out. Older nodes don't report it.
-  if (one.refused === undefined || other.refused === undefined) return { ...counts, exact };
   const refusedExact = [one, other].every((part) => part.refusedExact) && one.refused * other.refused === 0;
   return { ...counts, exact, refused: most('refused'), refusedExact };
 }

@@ -566,17 +566,6 @@ test.for<[string, Situation, Said]>([
     },
   ],
   [
-    'a learner of an earlier release does not answer the leader',
-    {
-      all: EARLIER,
-      reports: {
-        1: { heartbeat: byId((id) => ({ text: String(id === 4 ? NOW - 6e9 : NOW) })) },
-        4: { last_applied: { index: 49_999 } },
-      },
-    },
-    { current: /node 4 is stale/ },
-  ],
-  [
     'a certificate expires',
     reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_cert', left_ms: 3 * 86_400_000 }] }),
     { 'warning expiry': /^node 2: the certificate in tls_cert expires in 3d => run metadctl cluster renew/ },
@@ -654,8 +643,6 @@ test.each<[string, Situation]>([
   ['an fsync below the limit', { all: fsync(499) }],
   ['a learner that is no slower than the voters', reporting(4, fsync(500))],
   ['a disk that hangs', reporting(2, { ...slow('disk'), ...HANGS })],
-  ['nodes that report no delays', { all: { release: '0.8.0' } }],
-  ['delays that are relayed as null', { all: { slow: null, delays_ms: null } }],
   ['an unknown cause', reporting(2, slow('memory'))],
 ])('there is no warning of slowness for %s', (_, situation) => {
   expect(said(situation)).not.toHaveProperty('warning slow');

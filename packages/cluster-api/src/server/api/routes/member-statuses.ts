@@ -1,5 +1,4 @@
 import { setTimeout } from 'node:timers/promises';
-import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
 import type { Silence } from '@metad/metad-api/client';
 import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -42,18 +41,6 @@ const REFUSALS = new Map<unknown, Silence>([
 
 type StatusOutcome = { readonly status: MemberStatus } | Silence;
 
-/** The fields that members of release 0.1.0 don't report. */
-const FIRST_RELEASE = {
-  version: null,
-  release: '0.1.0',
-  links: {},
-  fault_tolerance: null,
-  waits_for: null,
-  disk_free_bytes: null,
-  disk_short: false,
-  writable_bytes: {},
-} satisfies Partial<MemberStatus>;
-
 export interface MemberStatusesParts {
   readonly node: Pick<Node, 'id' | 'state' | 'status'>;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
@@ -72,11 +59,9 @@ export async function readMemberStatuses(
   parts: MemberStatusesParts,
   ownStatus: NodeStatus,
 ): Promise<MemberStatus[]> {
-  const { node, transport, clusterToken } = parts;
+  const { node } = parts;
   const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<StatusOutcome> => {
     if (invitation !== undefined) return await askLearner(id, ownStatus, parts);
-    const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
-    if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, ownStatus, parts);
     const askedAt = performance.now();
     parts.pings.ping(id);
     const answer = await readStatus(id, addr, parts);
@@ -134,37 +119,6 @@ function membershipIndexOf({ membership_config: config }: MemberStatus): number 
   return config.log_id?.index ?? 0;
 }
 
-/**
- * Infers the status of a member that runs release 0.1.0. That release has no TLS, so querying it would reveal the
- * cluster token. This node knows the member's role, but not its progress. This node reports its own last log index,
- * which matches the leader's only after this node has caught up.
- */
-function inferStatus(id: NodeId, ownStatus: NodeStatus, { node }: MemberStatusesParts): StatusOutcome {
-  if (!node.state.caughtUp) return { cause: 'noTls' };
-  const { leader, membership } = node.status();
-  const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
-  const status: MemberStatus = {
-    ...Object.fromEntries(Object.keys(ownStatus).map((name) => [name, null])),
-    // These are equal on all members that have caught up.
-    cluster: ownStatus.cluster,
-    current_term: ownStatus.current_term,
-    current_leader: ownStatus.current_leader,
-    last_log_index: ownStatus.last_log_index,
-    membership_config: ownStatus.membership_config,
-    feature_level: ownStatus.feature_level,
-    removed: ownStatus.removed,
-
-    last_applied: null,
-    replication: null,
-    ...FIRST_RELEASE,
-    id,
-    inferred: true,
-    state: leader === id ? 'Leader' : role,
-    max_feature_level: FIRST_FEATURE_LEVEL,
-  };
-  return { status };
-}
-
 async function readStatus(
   id: NodeId,
   addr: string,
@@ -197,7 +151,7 @@ async function readStatus(
       return { cause: 'failed', detail: `it responds "${printable(text.trim().slice(0, 200))}"` };
     const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
     return isStatus(status)
-      ? { status: { ...FIRST_RELEASE, ...status } }
+      ? { status }
       : {
           cause: 'failed',
           detail: `its address returned HTTP ${answer.statusCode} without a valid node status`,

@@ -321,38 +321,40 @@ export const STATUS_ANSWER = z.object({
   replication: TYPED.replication,
 });
 
-/** A status in the list of all members. An older release, or an invited learner, reports only some of the fields. */
+/** A status in the list of all members. An invited learner reports only some of the fields. */
 export const MEMBER_STATUS = z
   .object({
-    ...optionalFields(NODE_STATUS.shape),
-    ...NODE_STATUS.pick({
-      id: true,
-      state: true,
-      current_term: true,
-      current_leader: true,
-      last_log_index: true,
-      replication: true,
-      cluster: true,
-      waits_for: true,
-      removed: true,
-      links: true,
-      release: true,
-      feature_level: true,
-      max_feature_level: true,
-      disk_short: true,
-      writable_bytes: true,
+    ...NODE_STATUS.partial({
+      last_log_term: true,
+      heartbeat: true,
+      left_behind: true,
+      state_bytes: true,
+      max_state_bytes: true,
+      snapshots_to: true,
+      write_obstacles: true,
+      passed_over: true,
+      leader_priority: true,
+      exposures: true,
+      console_url: true,
+      strays: true,
+      invited: true,
+      refused_learners: true,
+      last_backup: true,
+      backup_places: true,
+      comparison: true,
+      repairing: true,
+      running_state: true,
+      vote: true,
+      snapshot: true,
+      purged: true,
+      millis_since_quorum_ack: true,
+      last_quorum_acked: true,
+      instance: true,
+      instances: true,
     }).shape,
     last_applied: LOG_ID.partial({ leader_id: true }).nullable(),
     membership_config: MEMBERSHIP_CONFIG.partial({ log_id: true }),
     fault_tolerance: TYPED.fault_tolerance.nullable(),
-    version: TYPED.version.nullable(),
-    disk_free_bytes: TYPED.disk_free_bytes.nullable(),
-    inferred: z
-      .literal(true)
-      .describe(
-        'Present if the responding node inferred this status, because the member runs release 0.1.0 and cannot be queried securely',
-      )
-      .optional(),
     silent: byId(SILENCE)
       .describe(
         'The members that did not return a status, each with the cause. Only the first status in the list has this field',
@@ -361,13 +363,3 @@ export const MEMBER_STATUS = z
   })
   .meta({ id: 'MemberStatus' }) satisfies SchemaOf<ClusterStatus>;
 export type MemberStatus = z.input<typeof MEMBER_STATUS>;
-
-type OptionalFields<Shape extends Record<string, z.ZodType>> = {
-  [Name in keyof Shape]: z.ZodOptional<z.ZodNullable<Shape[Name]>>;
-};
-
-/** Lets each field be null or absent. */
-function optionalFields<Shape extends Record<string, z.ZodType>>(shape: Shape): OptionalFields<Shape> {
-  const fields = Object.entries(shape).map(([name, field]) => [name, field.nullable().optional()]);
-  return Object.fromEntries(fields);
-}

@@ -27,7 +27,7 @@ only the other cluster or the file has.`;
 
 type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & FormatFlags & { readonly with?: string };
 
-type Comparison = Omit<Diff, 'from' | 'to'>;
+type Comparison = Omit<Diff, 'from' | 'to' | 'cursor'>;
 
 /** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
 export function diffCommand(options: ProgramOptions): Command {
@@ -84,7 +84,11 @@ async function compare(
 }
 
 /** The result is still truncated if the node has release 0.7.0 or an older one, which sends no cursor. */
-async function readAllPages(client: MetadManageClient, query: DiffQuery, signal: AbortSignal): Promise<Diff> {
+async function readAllPages(
+  client: MetadManageClient,
+  query: DiffQuery,
+  signal: AbortSignal,
+): Promise<Omit<Diff, 'cursor'>> {
   let page = await client.diff(query, { signal });
   const pages = [page];
   while (page.cursor) {

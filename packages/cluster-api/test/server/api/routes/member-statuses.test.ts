@@ -2,7 +2,7 @@ import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
 import { listening } from '../../../../../metad-api/test/support/listening.ts';
 import { readMemberStatuses } from '../../../../src/server/api/routes/member-statuses.ts';
-import { MEMBER_STATUS, type NodeStatus } from '../../../../src/server/api/routes/status-schema.ts';
+import type { NodeStatus } from '../../../../src/server/api/routes/status-schema.ts';
 
 const logId = { leader_id: { term: 3, node_id: 1 }, index: 9 };
 /** All fields of release 0.1.0. */
@@ -48,19 +48,6 @@ async function listed(Ok: unknown, token: string | null = null) {
   );
   return { silent: own?.silent, other };
 }
-
-test('the status of release 0.1.0 is completed, and fits the schema', async () => {
-  const { other } = await listed(FIRST_RELEASE);
-  expect(MEMBER_STATUS.parse(other)).toEqual(other);
-  expect(other).toMatchObject({ ...FIRST_RELEASE, release: '0.1.0', version: null });
-});
-
-test('an inferred status has null for what is unknown, and fits the schema', async () => {
-  const { other } = await listed(FIRST_RELEASE, 'a token');
-  expect(MEMBER_STATUS.parse(other)).toEqual(other);
-  expect(other).toMatchObject({ id: 2, inferred: true, state: 'Follower', current_term: 3 });
-  expect(other).toMatchObject({ last_applied: null, instance: null, stale: null });
-});
 
 test('the new fields and values of a later release are passed on', async () => {
   const later = { ...FIRST_RELEASE, release: '9.0.0', state: 'Witness', zone: 'a' };

@@ -50,7 +50,6 @@ const ROUTE = createRoute({
           enrolled: z.int().describe('How many enrolled hosts were checked'),
           doubtful: z
             .array(z.object({ name: z.string(), condition: CONDITION }))
-            .optional()
             .describe('Hosts whose VM might have been deleted or changed'),
           uuidsOnly: z
             .array(z.string())

@@ -111,7 +111,7 @@ const DIFF = z.object({
   changes: z.array(CHANGE),
   records: RECORDS,
   truncated: z.boolean(),
-  cursor: z.string().nullable().optional().describe('The cursor for the next page; null on the last page'),
+  cursor: z.string().nullable().describe('The cursor for the next page; null on the last page'),
 } satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */
