@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { parse } from 'yaml';
+import { parse, parseDocument } from 'yaml';
 import { ContextFile } from '../../packages/cluster-api/src/tools/metadctl/framework/context-file.ts';
 import { formatYaml } from '../../packages/cluster-api/src/tools/shared/files/format-yaml.ts';
 import { documentOf } from '../../packages/metad-api/src/core/render/document.ts';
@@ -38,7 +38,7 @@ test('PyYAML drops exactly the files that get a warning, and finds the same valu
   expect(texts.filter(isRead)).toEqual(texts.filter((_, at) => loaded[at] !== null));
   const loose = texts.flatMap((text, at) => {
     const file = readYaml(Buffer.from(text), 4000);
-    return file.type === 'read' && file.hasPyYamlOnlyForms
+    return file.type === 'read' && parseDocument(text, { uniqueKeys: false }).errors.length > 0
       ? [[JSON.parse(jsonOf(file.value)), loaded[at]]]
       : [];
   });

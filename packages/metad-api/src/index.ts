@@ -2,10 +2,10 @@ export { authorOf } from './core/credentials/author.ts';
 export {
   ADMIN,
   allows,
-  type BasicScope as Scope,
   CREDENTIALS,
   type Identity,
   SCOPES,
+  type Scope,
 } from './core/credentials/credential.ts';
 export { findLack } from './core/credentials/permission.ts';
 export { storedCredentials } from './core/credentials/stored-credentials.ts';

@@ -23,8 +23,8 @@ interface Fetched {
 
 /** A cluster whose gateways have managed bridges. */
 export class AssigningCluster extends GatewayCluster {
-  constructor(level?: number) {
-    super(level);
+  constructor() {
+    super();
     // A write takes time, so that those of different nodes overlap.
     const propose = this.replica.propose.bind(this.replica);
     this.replica.propose = (write) => nextTurn(write).then(propose);

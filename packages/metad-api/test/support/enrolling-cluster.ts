@@ -1,4 +1,3 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import type { GuestRequests } from '../../src/client/delivery.ts';
 import type { ManagedHost } from '../../src/client/managed-hosts.ts';
 import {
@@ -59,7 +58,7 @@ export class EnrollingCluster extends GatewayCluster {
     network = 'red',
     ...parts
   }: Partial<MetadDependencies> & { readonly network?: string } = {}): Promise<EnrollingCluster> {
-    const cluster = new EnrollingCluster(MAX_FEATURE_LEVEL, parts);
+    const cluster = new EnrollingCluster(parts);
     for (const name of ['base', 'web', 'unlisted'])
       await cluster.write('PUT', `/v1/profiles/${name}`, { cloudInit: { 'user-data': name } });
     await cluster.write('PUT', `/v1/networks/${network}`, { enroll: ['base'], enrollChoices: ['web'] });

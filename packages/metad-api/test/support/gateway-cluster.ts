@@ -55,9 +55,9 @@ export class GatewayCluster {
   readonly #parts: Partial<MetadDependencies>;
   #hypervisors = 0;
 
-  constructor(level = MAX_FEATURE_LEVEL, parts: Partial<MetadDependencies> = {}) {
+  constructor(parts: Partial<MetadDependencies> = {}) {
     this.#parts = parts;
-    this.replica.applyAll([{ type: 'setFeatureLevel', level }]);
+    this.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
     this.restart(...NODES);
     onTestFinished(() => {
       for (const apps of this.#apps.values()) apps.stop();

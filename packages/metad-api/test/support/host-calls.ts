@@ -1,10 +1,11 @@
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect } from 'vitest';
 import { ManagePort } from './manage-port.ts';
 
 type Request = Parameters<ManagePort['ask']>;
 
 /** A `ManagePort` as single functions, whose responses have a parsed body. */
-export function hostNode({ level = 3 } = {}) {
+export function hostNode({ level = MIN_FEATURE_LEVEL } = {}) {
   const port = ManagePort.open(level);
   const { node } = port;
   const raise = (to: number) => node.replica.applyAll([{ type: 'setFeatureLevel', level: to }]);

@@ -14,14 +14,7 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '@metad/kv-store';
-import {
-  HOST_TEXTS_LEVEL,
-  MACS_LEVEL,
-  namesMac,
-  namesProfile,
-  PROFILES_LEVEL,
-  type PreviewOptions,
-} from '@metad/kv-store/internal';
+import type { PreviewOptions } from '@metad/kv-store/internal';
 import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import type {
   BarrierOutcome,
@@ -30,12 +23,6 @@ import type {
   Replica,
   ReplicaStatus,
 } from '../../src/core/replica.ts';
-
-const LEVEL_TOO_LOW = {
-  type: 'refused',
-  reason: 'conflict',
-  message: 'the feature level is too low',
-} as const;
 
 /** A replica with a real store in this process. It commits and applies every proposal at once. */
 export class InProcessReplica implements Replica {
@@ -81,28 +68,16 @@ export class InProcessReplica implements Replica {
     this.writes.push(write);
     if (!isUndo(write.operations)) this.commands.push(...write.operations);
     if (this.outcome !== null) return Promise.resolve(this.outcome);
-    if (this.#lacksLevel(write)) return Promise.resolve(LEVEL_TOO_LOW);
     const [result] = this.#apply([{ ...write, time: this.now++ }]).results;
     if (result === undefined) throw new Error('one entry has one result');
     return Promise.resolve(outcomeOf(result));
   }
 
   preview(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome> {
-    if (this.#lacksLevel(write)) return Promise.resolve(LEVEL_TOO_LOW);
     return Promise.resolve({
       type: 'previewed',
       ...this.#machine.previewHere({ ...write, time: this.now }, options),
     });
-  }
-
-  /** The only feature levels that this replica enforces, as a leader does. Most tests never raise the level. */
-  #lacksLevel({ operations }: WriteCommand): boolean {
-    const { featureLevel } = this.#machine;
-    return (
-      (featureLevel < MACS_LEVEL && operations.some(namesMac)) ||
-      (featureLevel < PROFILES_LEVEL && operations.some(namesProfile)) ||
-      (featureLevel < HOST_TEXTS_LEVEL && operations.some((one) => one.type === 'putHost' && one.texts))
-    );
   }
 
   /** Applies several commands as one batch, as a group commit does. */

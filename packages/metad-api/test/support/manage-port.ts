@@ -1,4 +1,4 @@
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { JSON_TYPE, TestNode, versionOf } from './test-node.ts';
 
 const OWN_TOKEN = 'the-own-token-of-the-port';
@@ -13,7 +13,7 @@ export class ManagePort {
     this.#token = token;
   }
 
-  static open(level = HOSTS_LEVEL): ManagePort {
+  static open(level = MIN_FEATURE_LEVEL): ManagePort {
     const node = new TestNode({ manageTokens: [OWN_TOKEN] });
     node.replica.applyAll([{ type: 'setFeatureLevel', level }]);
     return new ManagePort(node, OWN_TOKEN);

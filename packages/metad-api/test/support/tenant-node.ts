@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import { type Sent, settle, TestNode } from './test-node.ts';
 
@@ -12,7 +12,7 @@ export const NEUTRON_SECRET = 'shared-with-neutron';
 export class TenantNode extends TestNode {
   constructor(...args: ConstructorParameters<typeof TestNode>) {
     super(...args);
-    this.replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
+    this.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
     // Work that is scheduled must end before the state is closed.
     onTestFinished(() => {
       this.apps.stop();

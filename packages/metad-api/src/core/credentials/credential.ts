@@ -4,18 +4,19 @@ import { z } from 'zod';
 
 /**
  * The scopes that a credential can have. Each route of the manage port and the cluster port requires one of them.
- * `admin` includes all other scopes.
+ * `admin` includes all other scopes. The paths of `addresses`, which binds and releases addresses, are `/NETWORK`.
  */
-export const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membership', 'admin'] as const;
-export type BasicScope = (typeof SCOPES)[number];
-
-/**
- * `SCOPES`, and the scope `addresses`, which binds and releases addresses; its paths are `/NETWORK`. That scope is not
- * in `SCOPES`, because programs create credentials from that list, and a cluster below feature level 3 refuses a
- * credential with `addresses`.
- */
-export const ALL_SCOPES = [...SCOPES, 'addresses'] as const;
-export type Scope = (typeof ALL_SCOPES)[number];
+export const SCOPES = [
+  'read',
+  'write',
+  'rules',
+  'metrics',
+  'backup',
+  'membership',
+  'admin',
+  'addresses',
+] as const;
+export type Scope = (typeof SCOPES)[number];
 
 /** The sender of a request, and the sender's permissions. */
 export interface Identity {
@@ -31,14 +32,14 @@ export interface Identity {
 /** A credential, as it is stored in a setting: a named text in the replicated state, outside the data. */
 export const CREDENTIAL = z.strictObject({
   name: z.string().min(1).max(64),
-  scopes: z.partialRecord(z.enum(ALL_SCOPES), z.array(z.string()).readonly()),
+  scopes: z.partialRecord(z.enum(SCOPES), z.array(z.string()).readonly()),
   /** In ms since 1970; null: it never expires. */
   expiresAt: z.number().int().nullable(),
   /** In ms since 1970. */
   createdAt: z.number().int().optional(),
   /**
    * Orders the credentials of one name in place of `createdAt`. It is set if an earlier credential has a later time,
-   * because the clock was set back. This field requires feature level 4.
+   * because the clock was set back.
    */
   order: z.number().int().optional(),
 });

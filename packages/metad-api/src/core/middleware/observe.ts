@@ -1,6 +1,6 @@
 import type { MiddlewareHandler } from 'hono';
 import { matchedRoutes } from 'hono/route';
-import { ALL_SCOPES, type Identity, type Scope } from '../credentials/credential.ts';
+import { type Identity, SCOPES, type Scope } from '../credentials/credential.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { negotiate } from '../http/negotiate.ts';
@@ -61,7 +61,7 @@ function setVariables(c: PortContext, http: ApiRequest, port: PortOptions, endpo
   const exchange = port.observer.begin(port.name, http.method);
   const scopes = endpoint.need?.scopes ?? [];
   // A route that accepts every scope, such as `/v1/whoami`, is not audited.
-  exchange.isAudited = scopes.length < ALL_SCOPES.length && scopes.some((scope) => AUDITED.has(scope));
+  exchange.isAudited = scopes.length < SCOPES.length && scopes.some((scope) => AUDITED.has(scope));
   c.set('port', port);
   c.set('http', http);
   c.set('identity', ANYBODY);

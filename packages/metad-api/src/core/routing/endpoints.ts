@@ -1,7 +1,7 @@
 import type { RouteConfig } from '@hono/zod-openapi';
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { RouterRoute } from 'hono/types';
-import { ALL_SCOPES } from '../credentials/credential.ts';
+import { SCOPES } from '../credentials/credential.ts';
 import type { Need } from '../credentials/permission.ts';
 import { methodNotAllowed, NOT_FOUND } from '../http/problem.ts';
 import type { Endpoint, PortApp } from './context.ts';
@@ -106,8 +106,6 @@ function needOf(route: RouteConfig | undefined): Need | null {
   if (route?.security === undefined || route.security.some(({ token = [] }) => token.length > 1))
     return UNDECLARED;
   if (route.security.length === 0) return null;
-  const scopes = route.security.flatMap(({ token = [] }) =>
-    ALL_SCOPES.filter((scope) => token.includes(scope)),
-  );
+  const scopes = route.security.flatMap(({ token = [] }) => SCOPES.filter((scope) => token.includes(scope)));
   return { scopes, path: route['x-limited-to-paths'] ? null : ROOT };
 }

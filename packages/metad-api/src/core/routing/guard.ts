@@ -2,9 +2,9 @@ import { hash, timingSafeEqual } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
 import {
   ADMIN,
-  ALL_SCOPES,
   allows,
   type Identity,
+  SCOPES,
   settingOfCertificate,
   settingOfToken,
 } from '../credentials/credential.ts';
@@ -147,6 +147,6 @@ export function withdrawalBetween(first: Identity, now: Identity | Problem): Pro
   if ('reason' in now) return now;
   const keepsAllScopes =
     now === first ||
-    ALL_SCOPES.every((scope) => (first.scopes[scope] ?? []).every((path) => allows(now, scope, path)));
+    SCOPES.every((scope) => (first.scopes[scope] ?? []).every((path) => allows(now, scope, path)));
   return keepsAllScopes ? null : NARROWED;
 }

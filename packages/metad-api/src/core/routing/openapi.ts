@@ -140,9 +140,7 @@ const WRITE_RESPONSE_HEADERS = {
   'Idempotency-Replayed': header(
     '"true" if an earlier request with the same Idempotency-Key already applied the write',
   ),
-  [UNDO_HEADER]: header(
-    '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it',
-  ),
+  [UNDO_HEADER]: header('"none" if the write cannot be undone'),
 };
 const PROBLEM_HEADERS = {
   ...EVERY_RESPONSE,

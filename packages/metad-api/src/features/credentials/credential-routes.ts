@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, ROOT, type StateView } from '@metad/kv-store';
-import { CORRECTED_TIME_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type {
   CreatedCredentialBody,
@@ -11,9 +10,9 @@ import type {
   OwnCredentialBody,
 } from '../../client/managed-credentials.ts';
 import {
-  ALL_SCOPES,
   type Credential,
   type Identity,
+  SCOPES,
   settingOfCertificate,
   storedCredential,
 } from '../../core/credentials/credential.ts';
@@ -31,7 +30,6 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
-import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
 import {
   confirmRepeat,
   requestKeyOf,
@@ -116,7 +114,7 @@ function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
     operationId: 'whoami',
     tags: ['credentials'],
     summary: "Show the name and the scopes of the sender's own credential",
-    ...needs(ALL_SCOPES, { byPath: true }),
+    ...needs(SCOPES, { byPath: true }),
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: {
       200: response(
@@ -180,13 +178,9 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: (
     if (checked.type === 'problem') return respond(c, checked.problem);
     const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
     if (problem !== null) return respond(c, problem);
-    // A node of release 0.2.0 fails on a credential with a scope that it does not know.
-    const levelProblem = body.scopes.addresses === undefined ? null : parts.feed.read(findLevelProblem);
-    if (levelProblem !== null) return respond(c, levelProblem);
     const stored = parts.feed.read(credentialsIn);
     if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
-    const mayOrder = parts.feed.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL;
-    const credential = mayOrder ? asNewest(checked.value, stored) : checked.value;
+    const credential = asNewest(checked.value, stored);
     const cleanup = parts.feed.read((view) => removalOf(view, expiredTokens(stored, credential)));
     const requestKey = requestKeyOf(c, body);
     if (!body.certificate)
@@ -278,7 +272,7 @@ function readCredential(
     scopes[scope] = paths;
   }
   if (Object.keys(scopes).length === 0)
-    return refuse(badRequest(`scopes: specify at least one of ${ALL_SCOPES.join(', ')}`));
+    return refuse(badRequest(`scopes: specify at least one of ${SCOPES.join(', ')}`));
   return ok({ name, scopes, createdAt: now, expiresAt });
 }
 

@@ -4,10 +4,10 @@ import type { Reach } from '../../client/delivery.ts';
 import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
 import type { Identity } from '../../core/credentials/credential.ts';
 import { ok } from '../../core/http/problem.ts';
-import { detailsOf, textOf } from '../../core/http/warning-list.ts';
+import { detailsOf, textOf, type Warning } from '../../core/http/warning-list.ts';
 import { documentAnswer, documentContent, FORMAT_QUERY } from '../../core/manage/base/common.ts';
 import { DETAILS } from '../../core/manage/base/details-schema.ts';
-import type { CheckedWrite, WriteReview } from '../../core/manage/base/write-plan.ts';
+import type { CheckedWrite } from '../../core/manage/base/write-plan.ts';
 import { problemOf } from '../../core/manage/write/write-problems.ts';
 import { type Document, documentOf, record } from '../../core/render/document.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
@@ -101,10 +101,7 @@ const PREVIEW_RESPONSES = {
   ),
 };
 
-/**
- * Declares the preview route of a write route. A preview has a path of its own, because an older node would ignore a
- * query parameter and make the write.
- */
+/** Declares the preview route of a write route. */
 export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
   route: Route,
   names: { readonly path: string; readonly operationId: string },
@@ -128,7 +125,11 @@ export async function preview(
   const reach = mayReadRules ? await findReachIfAsked(request, tried, parts) : ok(null);
   if (reach.type === 'problem') return reach.problem;
   const { document } = await inTurns(
-    previewDocument(outcome, { ...(await review(outcome.access)), reach: reach.value }, request.identity),
+    previewDocument(
+      outcome,
+      { warnings: await review(outcome.access), reach: reach.value },
+      request.identity,
+    ),
   );
   return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
 }
@@ -142,7 +143,7 @@ const NO_PREVIEWS = {
 /** Builds the response of a preview. It lists only the changes that the identity may read. */
 function* previewDocument(
   { result, changes, isTruncated }: Preview,
-  { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: ReachReport | null },
+  { warnings, reach }: { readonly warnings: readonly Warning[]; readonly reach: ReachReport | null },
   identity: Identity,
 ): Steps<{ readonly document: Document }> {
   const [list, meter] = [new ChangeList(), new StepMeter()];
@@ -154,7 +155,7 @@ function* previewDocument(
     if (!isSameDocument(before, after)) list.add(change, { before, after });
     if (meter.shouldYieldAfter(costOf(change))) yield;
   }
-  const undo = !isUndoBlocked && !('isFinal' in result);
+  const undo = !('isFinal' in result);
   const { warnings: reachWarnings = [], ...reachParts } = reach ?? {};
   const reachFields = Object.entries(reachParts).map(([name, value]) => [name, documentOf(value)]);
   const all = [...reachWarnings, ...warnings];

@@ -48,7 +48,6 @@ function hostDocument(host: HostRecord): Document {
     id,
     instanceId,
     ...(tenant === '' ? {} : { tenant }),
-    ...host.texts,
     ...(host.merge && { merge: true }),
     ...(identity && { identity: identityDocument(identity) }),
     ...(host.enrolled && { enrolled: record(host.enrolled) }),

@@ -1,6 +1,4 @@
-import type { StateView } from '@metad/kv-store';
 import {
-  HOSTS_LEVEL,
   type Issuer,
   type KeySet,
   keyExpiry,
@@ -8,7 +6,6 @@ import {
   type SigningKey,
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { Problem } from '../../core/http/problem.ts';
 
 // The cluster as an OpenID Connect issuer of identity tokens, the JWTs with which a guest proves its host's name to a
 // verifier such as Vault. This file has the issuer's settings, its signing keys and its discovery documents.
@@ -83,19 +80,6 @@ export const ISSUER = z
     path: ['rotation'],
     error: 'must not be shorter than "lifetime"',
   });
-
-const TOO_LOW: Problem = {
-  reason: 'conflict',
-  message: `identity needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
-};
-
-/**
- * Returns a problem until all members run a release that knows identity tokens. They came with the same feature level
- * as host records, `HOSTS_LEVEL`.
- */
-export function findIdentityLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
-  return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
-}
 
 /** The keys with which a token may still be verified at `now`. */
 export function publishedKeys({ keys }: KeySet, now: number): SigningKey[] {

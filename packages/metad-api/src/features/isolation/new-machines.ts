@@ -1,5 +1,5 @@
 import type { AccessChange } from '@metad/kv-store/internal';
-import { dataPathOf, isSameGrant, NO_GRANT } from '@metad/kv-store/internal/host-model';
+import { dataPathOf } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../core/render/quote.ts';
 import type { StateAfterWrite } from './state-after-write.ts';
 import { describeNetworks, describeOwner, type NamedWarning } from './warning-texts.ts';
@@ -33,17 +33,4 @@ export function* newMachines(change: AccessChange, state: StateAfterWrite): Iter
   if (before.tenant === after.tenant || (before.tenant === '' && !hasNewMachine)) return;
   const tenant = after.tenant === '' ? 'any tenant' : `the tenant ${quote(after.tenant)}`;
   yield opensTo(tenant);
-}
-
-/** Whether one write takes an address from a registered host, and gives it to another host or gives it its own grant. */
-export function hasHandover(changes: readonly AccessChange[]): boolean {
-  const hosts = changes.filter((change) => change.type === 'host');
-  const owners = new Map(
-    hosts.flatMap(({ before }) => before?.addresses.map(([one]) => [one, before.id] as const) ?? []),
-  );
-  return changes.some((change) => {
-    if (change.type === 'client') return owners.has(change.name) && !isSameGrant(change.after, NO_GRANT);
-    const after = change.type === 'host' ? change.after : null;
-    return after?.addresses.some(([address]) => (owners.get(address) ?? after.id) !== after.id);
-  });
 }

@@ -1,15 +1,8 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import {
-  isUnset,
-  MAX_HOST_PROFILES,
-  NETWORK_MERGE_LEVEL,
-  networkNameOf,
-  UNSET_NETWORK,
-} from '@metad/kv-store/internal';
+import { MAX_HOST_PROFILES, networkNameOf, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
-import { NETWORK_SETTINGS } from '../../client/network-settings.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
@@ -22,7 +15,6 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
-import { findLevelProblem, levelTooLow } from '../../core/manage/base/feature-level.ts';
 import { CONDITIONAL_HEADERS, conditionsAt } from '../../core/manage/write/conditions.ts';
 import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
@@ -67,8 +59,8 @@ const PAGE_QUERY = z.object({
   ...READ_QUERY,
   limit: wholeNumber({ min: 1, max: 1000 }, 'expected 1 to 1000 networks').optional(),
   cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the previous page').optional(),
-  // The `export` of metadctl 0.5.0 refuses a setting that it does not know.
-  hold: SWITCH.describe('Also show the setting `holdUnregistered`'),
+  // Clients of 0.10.0 send `hold=true`. Delete this parameter once 0.10.0 is not supported.
+  hold: SWITCH.describe('Has no effect'),
 });
 
 /** `/v1/networks`: the settings of networks (named address spaces). A network needs no settings to have addresses. */
@@ -92,32 +84,22 @@ function listRoute(app: PortApp, parts: SessionRouteParts): void {
   addRoute(app, route, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    const { limit = 100, cursor = '', hold } = c.req.valid('query');
-    return answerDocument(c, parts.scheduler, `networks ${limit} ${cursor} ${hold}`, (view) =>
-      readPage(view, { after: cursor, limit, showsHold: hold === 'true' }),
+    const { limit = 100, cursor = '' } = c.req.valid('query');
+    return answerDocument(c, parts.scheduler, `networks ${limit} ${cursor}`, (view) =>
+      readPage(view, { after: cursor, limit }),
     );
   });
 }
 
 function* readPage(
   view: StateView,
-  {
-    after,
-    limit,
-    showsHold,
-  }: { readonly after: string; readonly limit: number; readonly showsHold: boolean },
+  { after, limit }: { readonly after: string; readonly limit: number },
 ): Steps<Checked<Document>> {
   const names = view.registry().names('network', { after, limit: limit + 1 });
   const networks: Document[] = [];
   for (const name of names.slice(0, limit))
-    if (networks.push(networkDocument(name, readNetwork(view, name), showsHold)) % RECORDS_PER_STEP === 0)
-      yield;
+    if (networks.push(record({ name, ...readNetwork(view, name) })) % RECORDS_PER_STEP === 0) yield;
   return ok(record({ networks, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }));
-}
-
-function networkDocument(name: string, network: ReturnType<typeof readNetwork>, showsHold = true): Document {
-  const { holdUnregistered, ...others } = network ?? {};
-  return record({ name, ...others, ...(showsHold && holdUnregistered && { holdUnregistered }) });
 }
 
 function showRoute(app: PortApp, parts: SessionRouteParts): void {
@@ -140,7 +122,7 @@ function showRoute(app: PortApp, parts: SessionRouteParts): void {
       if (network === undefined)
         return { reason: 'notFound', message: `the network ${name.value} has no settings` };
       const headers = tagHeaders(version, form.format);
-      return documentAnswer(networkDocument(name.value, network), form, { version, headers });
+      return documentAnswer(record({ name: name.value, ...network }), form, { version, headers });
     };
     return respond(c, (await ensureReadable(c.var, parts)) ?? parts.feed.read(show));
   });
@@ -162,7 +144,7 @@ function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
     method: 'patch',
     operationId: 'patchNetwork',
     summary: 'Change some settings of a network',
-    description: `Omitted settings stay unchanged, or get their defaults if the network has no settings. Needs feature level ${NETWORK_MERGE_LEVEL}.`,
+    description: 'Omitted settings stay unchanged, or get their defaults if the network has no settings.',
     request: { ...request, body: jsonBody(PATCH_BODY) },
   });
   const remove = createRoute({
@@ -183,18 +165,13 @@ function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
     const conditions = conditionsAt(headers, { tree: 'network', path: c.var.path });
     if (conditions.type === 'problem') return respond(c, conditions.problem);
     const problem =
-      (await parts.freshness.passBarrier()) ??
-      parts.feed.read(
-        (view) =>
-          findPatchLevelProblem(c, view) ?? findSettingLevelProblem(network, view) ?? findLevelProblem(view),
-      ) ??
-      (network && (await findConflict(name.value, network, parts)));
+      (await parts.freshness.passBarrier()) ?? (network && (await findConflict(name.value, network, parts)));
     if (problem !== null) return respond(c, problem);
     // An empty value removes the settings.
     const command = {
       type: 'setNetwork',
       name: name.value,
-      value: network ? parts.feed.read((view) => commandValue(network, view)) : '',
+      value: network ? JSON.stringify(network) : '',
     } as const;
     const sessionKeyCommands = network?.session ? keyCommands(parts.sessions.policy) : [];
     return write(
@@ -219,30 +196,6 @@ function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
   }
   for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])
     addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
-}
-
-function settingsAboveLevel(view: StateView) {
-  return NETWORK_SETTINGS.filter(([, { since }]) => since && since.level > view.featureLevel());
-}
-
-/**
- * Leaves out the settings that need a higher feature level than the cluster has. They can only be unset here,
- * because `findSettingLevelProblem` refuses other values. But an older node would store even such a value.
- */
-function commandValue(network: NetworkSettings, view: StateView): string {
-  const omitted = settingsAboveLevel(view).map(([name]) => [name, undefined]);
-  return JSON.stringify({ ...network, ...Object.fromEntries(omitted) });
-}
-
-function findSettingLevelProblem(network: NetworkSettings | null, view: StateView): Problem | null {
-  const since = settingsAboveLevel(view).find(([name]) => !isUnset(network?.[name]))?.[1].since;
-  return since ? levelTooLow(since) : null;
-}
-
-/** Below `NETWORK_MERGE_LEVEL`, the state machine would erase the settings that a `PATCH` omits. */
-function findPatchLevelProblem(c: PortContext, view: StateView): Problem | null {
-  if (c.req.method !== 'PATCH' || view.featureLevel() >= NETWORK_MERGE_LEVEL) return null;
-  return levelTooLow({ feature: 'PATCH of a network', level: NETWORK_MERGE_LEVEL });
 }
 
 function nameIn(c: PortContext): Checked<string> {

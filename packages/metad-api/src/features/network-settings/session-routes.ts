@@ -4,7 +4,6 @@ import type { SessionChange } from '../../client/dry-runs.ts';
 import { clientInAnySpelling } from '../../core/http/client-name.ts';
 import { type Problem, tooLarge } from '../../core/http/problem.ts';
 import { documentAnswer, documentContent, READ_QUERY, WRITE_QUERY } from '../../core/manage/base/common.ts';
-import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { record } from '../../core/render/document.ts';
@@ -136,10 +135,7 @@ async function setSessions(
   return write(c, { operations: [operation], warnings, isPreview, requestKey }, parts);
 }
 
-/**
- * Returns a problem if tokens would be required behind Neutron's proxy, which drops them, or if a client's network
- * needs a higher feature level.
- */
+/** Returns a problem if tokens would be required behind Neutron's proxy, which drops them. */
 function findConflict(
   { standard, clients }: PolicyChange,
   { feed, networks }: SessionRouteParts,
@@ -147,12 +143,8 @@ function findConflict(
   for (const name of standard === 'required' ? networks.neutron : [])
     if (networks.get(name)?.session === null)
       return tokensDropped(name, 'the default mode', '; first set "session": "off" for that network');
-  const namesNetwork = clients.some(([client]) => client.includes('@'));
   const requiringTokens = clients.flatMap(([client, mode]) => (mode === 'required' ? client : []));
-  return feed.read(
-    (view) =>
-      (namesNetwork ? findLevelProblem(view) : null) ?? findSessionProblem(view, requiringTokens, 'required'),
-  );
+  return feed.read((view) => findSessionProblem(view, requiringTokens, 'required'));
 }
 
 function changeOf(

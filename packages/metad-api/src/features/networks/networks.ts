@@ -58,11 +58,11 @@ type Stored = { [Name in keyof NetworkSettings]: Exclude<NetworkSettings[Name], 
 
 /** The schemas of all settings. One without a default is optional. */
 export function networkShape(defaults: NetworkSettings) {
-  const fields = NETWORK_SETTINGS.map(([name, { type, description, since }]) => {
+  const fields = NETWORK_SETTINGS.map(([name, { type, description }]) => {
     const schema: z.ZodType = SCHEMAS[type];
     const field = name in defaults ? schema.default(defaults[name]) : schema.optional();
-    const note = `. Shown only if ${type === 'switch' ? 'true' : 'set'}. If a write omits this setting, it stays unchanged. Needs feature level ${since?.level}`;
-    return [name, field.describe(since ? description + note : description)];
+    const note = `. Shown only if ${type === 'switch' ? 'true' : 'set'}. If a write omits this setting, it stays unchanged`;
+    return [name, field.describe(name in UNSET_NETWORK ? description : description + note)];
   });
   return Object.fromEntries(fields) as ShapeOf<NetworkSettings>;
 }

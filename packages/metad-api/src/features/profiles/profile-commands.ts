@@ -32,7 +32,7 @@ export const PROFILE_INPUT = z
       .boolean()
       .optional()
       .describe(
-        'Whether the profile\'s user-data and vendor-data are merged with those of a host\'s earlier profiles, instead of replacing them. Needs the scope "admin", and feature level 8',
+        'Whether the profile\'s user-data and vendor-data are merged with those of a host\'s earlier profiles, instead of replacing them. Needs the scope "admin"',
       ),
   } satisfies WideShapeOf<Untyped<ProfileBody, 'cloudInit'>>)
   .meta({ id: 'ProfileInput' });

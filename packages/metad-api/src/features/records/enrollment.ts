@@ -6,7 +6,6 @@ import {
   lowerAscii,
   MAX_HOST_PROFILES,
   networkNameOf,
-  REATTACH_LEVEL,
 } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import {
@@ -66,7 +65,6 @@ export function explainNotEnrolled(
 
 /** The command that enrolls a VM in the network of `nic`. */
 export function enrollCommand(
-  view: StateView,
   nic: string,
   { uuid, vm, nics, tags, proof }: Omit<EnrollHost, 'type' | 'network' | 'files'>,
 ): EnrollHost {
@@ -79,7 +77,7 @@ export function enrollCommand(
     tags,
     // With a file of its own, the host boots even while its profiles have none.
     files: [['meta-data', btoa('{}\n')]],
-    ...(proof && view.featureLevel() >= REATTACH_LEVEL && { proof }),
+    ...(proof && { proof }),
   };
 }
 

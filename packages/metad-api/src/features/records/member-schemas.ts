@@ -15,12 +15,10 @@ export const MEMBER_SCHEMAS = {
 
 /** The plain members as the OpenAPI document describes them, in a request or in a response. */
 export function describedMembers<Members extends HostMemberChanges>(place: 'request' | 'response') {
-  const shape = mapMembers(({ type, description, since }): z.ZodType => {
+  const shape = mapMembers(({ type, description }): z.ZodType => {
     const mode = place === 'request' ? MODE.nullable() : MODE;
     const schema = (type === 'session' ? mode : type === 'switch' ? z.boolean() : z.string()).optional();
-    if (since)
-      return schema.describe(`${description}. Shown only if set. Needs feature level ${since.level}`);
-    return description && place === 'request' ? schema.describe(description) : schema;
+    return description ? schema.describe(description) : schema;
   });
   return shape as ShapeOf<Members>;
 }

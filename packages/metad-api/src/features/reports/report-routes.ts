@@ -14,7 +14,6 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
-import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { noSuchHost } from '../../core/manage/write/conflicts.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
@@ -116,7 +115,7 @@ export function reportRoutes(app: PortApp, parts: DeliveryParts): void {
   addRoute(app, LIST, (c) => answer(c, (view) => ok(readPage(view, c.req.valid('query')))));
   addRoute(app, SHOW, (c) => answer(c, (view) => readReport(view, c.var.path.slice(1))));
   addRoute(app, RESET, async (c) => {
-    const problem = (await parts.freshness.passBarrier()) ?? parts.feed.read(findLevelProblem);
+    const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
     return write(c, { operations: [{ type: 'deleteReport', name: c.var.path.slice(1) }] }, parts);
   });

@@ -319,7 +319,7 @@ export class RequestLog {
   }
 }
 
-/** Whether the address has a host, a mapping or rules. Below feature level 3 there are no hosts. */
+/** Whether the address has a host, a mapping or rules. */
 export function isRegistered(view: StateView, client: string): boolean {
   return view.grants().has(client) || view.registry().row('address', client) !== undefined;
 }

@@ -1,7 +1,8 @@
 import { isUndo } from '@metad/kv-store';
-import { type AccessChange, NEXT_GRANTS_LEVEL, namesProfile } from '@metad/kv-store/internal';
+import { type AccessChange, namesProfile } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../core/http/problem.ts';
-import type { ReviewedWrite, WriteReview, WriteToReview } from '../../core/manage/base/write-plan.ts';
+import type { Warning } from '../../core/http/warning-list.ts';
+import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';
 import { inTurns } from '../../core/steps.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-warnings.ts';
 import { mayJoinFiles, reviewJoins } from '../boot-files/checks/join-review.ts';
@@ -13,7 +14,6 @@ import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
 import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
-import { hasHandover } from '../isolation/new-machines.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -73,21 +73,18 @@ async function collectWarnings(
     readonly newTenants: NewTenants;
   },
   parts: ReviewParts,
-): Promise<WriteReview> {
+): Promise<Warning[]> {
   const { isolationWarnings, feed } = parts;
   const { operations, access, mayReadRules } = write;
   const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings.describe(access, operations));
-  return {
-    warnings: [
-      ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
-      ...(await inTurns(new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : []))),
-      ...(mayReadRules ? warningsOfSharedHosts(operations, parts) : []),
-      ...write.warnings,
-      ...(await warningsOfNewMacs(operations, feed, write.identity)),
-      ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
-      ...warningsOf(operations),
-      ...(await warningsOfFiles(operations, feed, write.identity)),
-    ],
-    isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < NEXT_GRANTS_LEVEL,
-  };
+  return [
+    ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
+    ...(await inTurns(new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : []))),
+    ...(mayReadRules ? warningsOfSharedHosts(operations, parts) : []),
+    ...write.warnings,
+    ...(await warningsOfNewMacs(operations, feed, write.identity)),
+    ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
+    ...warningsOf(operations),
+    ...(await warningsOfFiles(operations, feed, write.identity)),
+  ];
 }

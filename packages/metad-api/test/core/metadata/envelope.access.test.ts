@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { envelopeOf } from '../../support/followers.ts';
 import { TestNode, versionOf } from '../../support/test-node.ts';
@@ -9,7 +9,7 @@ const allow = (...paths: string[]) => paths.map((path) => ({ path, mode: 1 }));
 
 async function startNode(): Promise<TestNode> {
   const node = new TestNode();
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   await node.write('PUT', '/v1/data', { roles: { web: { port: '80' } }, app: { motd: 'hello' } });
   return node;
 }

@@ -1,4 +1,4 @@
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { JSON_TYPE, settle, TestNode, versionOf } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
@@ -7,7 +7,7 @@ const BINARY = Buffer.from([0xff, 0, 0x80]).toString('base64');
 
 async function startNode(): Promise<TestNode> {
   const node = new TestNode({}, { staleAfterMs: 5000 });
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   await node.write('PUT', '/v1/data', { app: { motd: 'two\nlines\t🔑', secret: 's' }, other: 'o' });
   await node.write('PUT', '/v1/hosts/web', {
     addresses: ['10.1.0.1'],

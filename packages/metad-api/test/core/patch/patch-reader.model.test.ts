@@ -1,5 +1,5 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
@@ -131,7 +131,7 @@ class Run {
   }
 
   async begin(start: readonly ContentCommand[]): Promise<void> {
-    this.#cluster.replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+    this.#cluster.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
     this.#cluster.replica.applyAll(start.map((command) => writeOf([withLongValues(command)])));
     await this.#write([{ type: 'merge', tree: 'data', leaves: [['/first', '1']] }]);
     this.#backup = this.#cluster.replica.stored();

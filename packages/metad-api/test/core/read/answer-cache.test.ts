@@ -1,5 +1,5 @@
 import { type ContentCommand, version, writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
@@ -102,7 +102,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
         createMetadApps({ barrierSpacingMs: 0, replica, settings, clock: new ManualClock() }),
       );
       try {
-        replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+        replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
         for (const { commands, publication, clients, isOnlySelf, sweeps } of steps) {
           if (publication === 'late') replica.holdBack();
@@ -169,7 +169,7 @@ function sweepAll(node: TestNode) {
 
 test.each(['true', 'false'])('the responses of removed hosts leave the cache, with data=%s', async (data) => {
   const { node, readAll } = await fleet(3);
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   await readAll();
   const { bytes } = node.apps.cache();
   for (let n = 1; n <= 20; n += 1) {
@@ -269,7 +269,7 @@ test.for(['now', 'late', 'reset'])(
 
 test.for(['now', 'late'])('reads look for profiles only once a host has one, published: %s', async (when) => {
   const { node, readAll } = await fleet(3, { maxCachedClients: 2 });
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   await node.write('PUT', '/v1/profiles/web', {});
   await node.write('PUT', '/v1/data/profiles/web/port', '80');
   const lookUp = node.replica.state.read((view) => vi.spyOn(view.registry(), 'profilesOf'));

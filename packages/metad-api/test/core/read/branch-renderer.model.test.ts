@@ -1,5 +1,5 @@
 import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
@@ -182,7 +182,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
       const apps = createMetadApps({ barrierSpacingMs: 0, replica, settings, clock: new ManualClock() });
       const apply = (one: ContentCommand) => replica.applyAll([writeOf([one])]);
       try {
-        replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+        replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
         apply({ type: 'merge', tree: 'data', leaves: startData(padding) });
         apply({
           type: 'merge',

@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { METADATA_LIMITS } from '../../../src/core/view/leaf-reader.ts';
 import { JSON_TYPE, requestOf, settle, TestNode } from '../../support/test-node.ts';
@@ -61,7 +61,7 @@ const CASES: Record<string, Case> = {
 
 async function cluster({ entryOf = (n) => `i-${n}`, mapping, rules, settings }: Case) {
   const node = new TestNode(settings);
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   const leaves = NUMBERS.flatMap((n) => [
     ...times(VALUES - 1, (i) => [`/cl/hosts/${entryOf(n)}/v${i}`, `value ${i} of the member ${n}`] as const),
     [`/cl/hosts/${entryOf(n)}/token`, `token-${n}`] as const,

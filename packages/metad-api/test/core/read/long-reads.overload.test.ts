@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LongRead } from '../../../src/core/read/long-read.ts';
@@ -17,7 +17,7 @@ const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 /** Long values take many steps in little real time. */
 const stored = storedOnce((replica) => {
-  replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+  replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   writeMany({ replica }, '/big', 'x'.repeat(4096), 400);
   writeMany({ replica }, '/huge', 'x'.repeat(4096), 2400);
   writeMany({ replica }, '/medium', 'x'.repeat(4096), 24);

@@ -1,4 +1,4 @@
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
 import type { BarrierOutcome } from '../../../src/core/replica.ts';
 import { settle, TestNode } from '../../support/test-node.ts';
@@ -152,7 +152,7 @@ describe('the maxLag of a network', () => {
 
   async function startLimited(maxLag: number | null): Promise<TestNode> {
     const node = await startNode();
-    node.replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
+    node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
     await node.write('PUT', '/v1/sessions', { default: 'reported' });
     await limit(node, maxLag);
     await register(node, 'old');

@@ -1,5 +1,5 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
@@ -132,7 +132,7 @@ class Run {
 
   constructor(world: World) {
     this.#world = world;
-    this.#replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+    this.#replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   }
 
   /** Adds a follower of each kind for each client. */

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { writeOf } from '@metad/kv-store';
-import { PROFILES_LEVEL, type PutHost } from '@metad/kv-store/internal';
+import type { PutHost } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { Entitlements } from '../../../src/core/view/entitlements.ts';
 import { BOOT_VIEWS } from '../../../src/features/boot-files/boot-files.ts';
@@ -77,7 +77,7 @@ test('hosts share no answer from their meta-data, and those without files share 
 });
 
 test('the hosts of a profile share one cached copy of its files, and nothing of their own', async () => {
-  const port = ManagePort.open(PROFILES_LEVEL);
+  const port = ManagePort.open();
   const script = (word: string) => `#!/bin/sh\n${`echo ${word}\n`.repeat(5000)}`;
   await port.must('PUT /v1/profiles/web', {
     cloudInit: { 'user-data': script('u'), 'vendor-data': script('v') },

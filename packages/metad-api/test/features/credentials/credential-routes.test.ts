@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SCOPES, settingOfToken } from '../../../src/core/credentials/credential.ts';
+import { settingOfToken } from '../../../src/core/credentials/credential.ts';
 import type { AuditEntry } from '../../../src/core/http/observer.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 import { JSON_TYPE, TestNode } from '../../support/test-node.ts';
@@ -116,8 +116,7 @@ describe('a credential', () => {
   test('that was made while the time was ahead does not count as the newest one', async () => {
     vi.useFakeTimers({ toFake: ['Date'] });
     onTestFinished(() => void vi.useRealTimers());
-    const { node, admin, make } = guarded();
-    node.replica.applyAll([{ type: 'setFeatureLevel', level: 4 }]);
+    const { admin, make } = guarded();
     const early = await make('ci', { read: true });
     vi.setSystemTime(Date.now() - 86_400_000);
     const [second, third] = [await make('ci', { read: true }), await make('ci', { read: true })];
@@ -361,11 +360,5 @@ describe('the scope "addresses"', () => {
       expect(await port.refusal('PUT /v1/credentials/x', { scopes: { addresses: [name] } })).toContain(
         'network',
       );
-  });
-
-  test('is refused while a node may not know it, unlike the exported scopes', async () => {
-    const port = ManagePort.open(2);
-    expect(await port.status('PUT /v1/credentials/x', { scopes: { addresses: true } })).toBe(409);
-    await port.withScopes(Object.fromEntries(SCOPES.map((scope) => [scope, true])));
   });
 });

@@ -56,7 +56,7 @@ test('the removal of a forbidding rule is reported exactly if something becomes 
 });
 
 test('the grant of a next address is checked like a mapping, and needs admin for a host with an identity', async () => {
-  const port = ManagePort.open(4);
+  const port = ManagePort.open();
   await port.must('PUT /v1/hosts/a', {
     addresses: [],
     networks: ['red'],
@@ -84,7 +84,7 @@ test.for([
 ] as const)(
   'at its first use, the index finds a reader with %j among many hosts: %s',
   async ([members, isFound]) => {
-    const port = ManagePort.open(4);
+    const port = ManagePort.open();
     const hosts = Array.from({ length: 300 }, (_, i) => ({
       type: 'putHost' as const,
       name: i === 299 ? 'reader' : `h${i}`,

@@ -1,9 +1,9 @@
 import { writeOf } from '@metad/kv-store';
-import { NETWORK_MERGE_LEVEL, UNSET_NETWORK } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
 import { hostNode } from '../../support/host-calls.ts';
 import { ADDRESS, PROXY, SECRET_PATH, TenantNode, viaProxy } from '../../support/tenant-node.ts';
-import { requestOf, TestNode } from '../../support/test-node.ts';
+import { requestOf, type TestNode } from '../../support/test-node.ts';
 
 const TRUSTING = { xff: true, trustedProxies: [PROXY] };
 
@@ -20,7 +20,7 @@ describe('a write that omits settings', () => {
   const RED = '/v1/networks/red';
   const mergingNode = () => {
     const node = new TenantNode();
-    node.replica.applyAll([{ type: 'setFeatureLevel', level: NETWORK_MERGE_LEVEL }]);
+    node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
     return { node, get: async (path = RED) => (await node.manage('GET', path)).json() };
   };
 
@@ -61,7 +61,7 @@ describe('a write that omits settings', () => {
   });
 
   test('PATCH and its preview need admin, and refuse a stale version', async () => {
-    const { must, as, call, refused } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    const { must, as, call, refused } = hostNode();
     await must(`PATCH ${RED}`, { maxLag: 5 }, { 'if-none-match': '*' });
     const { etag } = await must(`GET ${RED}`);
     await must(`PATCH ${RED}`, { reports: true }, { 'if-match': etag });
@@ -76,7 +76,7 @@ describe('a write that omits settings', () => {
   });
 
   test('the preview of a PATCH keeps the other settings, and a PATCH without a change makes no version', async () => {
-    const { must } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    const { must } = hostNode();
     const { version } = await must(`PATCH ${RED}`, { maxLag: 5, holdUnregistered: true });
     expect((await must('PATCH /v1/networks-preview/red', { reports: true })).body.records).toMatchObject([
       { after: { maxLag: 5, holdUnregistered: true, reports: true } },
@@ -85,7 +85,7 @@ describe('a write that omits settings', () => {
   });
 
   test('the undo of a PATCH does not revert a later one of another setting', async () => {
-    const { must, call, get } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    const { must, call, get } = hostNode();
     await must(`PUT ${RED}`, {});
     const { version } = await must(`PATCH ${RED}`, { maxLag: 5 });
     await must(`PATCH ${RED}`, { reports: true });
@@ -94,7 +94,7 @@ describe('a write that omits settings', () => {
   });
 
   test('after two concurrent patches that conflict, the other settings can still be patched', async () => {
-    const { node, must, refused } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    const { node, must, refused } = hostNode();
     const propose = node.replica.propose.bind(node.replica);
     vi.spyOn(node.replica, 'propose').mockImplementationOnce(async (command) => {
       await must(`PATCH ${RED}`, { neutron: true });
@@ -103,16 +103,6 @@ describe('a write that omits settings', () => {
     await must(`PATCH ${RED}`, { session: 'required' });
     await must(`PATCH ${RED}`, { proxies: [] });
     await refused(409, /Neutron/, `PATCH ${RED}`, { neutron: true });
-  });
-
-  test('PATCH needs its feature level', async () => {
-    const node = new TenantNode();
-    node.replica.applyAll([{ type: 'setFeatureLevel', level: NETWORK_MERGE_LEVEL - 1 }]);
-    const response = await node.manage('PATCH', RED, { reports: true });
-    expect([response.status, await response.text()]).toEqual([
-      409,
-      expect.stringContaining('feature level 7'),
-    ]);
   });
 
   test('PUT keeps a later setting, which the list shows', async () => {
@@ -166,19 +156,6 @@ describe('/v1/networks', () => {
       expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(message)]);
     }
     expect(node.replica.writes).toEqual([]);
-  });
-
-  test('needs the feature level, as does the mode of a client in a network', async () => {
-    const node = new TestNode();
-    for (const response of [
-      await node.manage('GET', '/v1/networks'),
-      await node.manage('PUT', '/v1/networks/red', {}),
-      await node.manage('PUT', '/v1/sessions', { clients: { '10.0.0.5@red': 'off' } }),
-    ])
-      expect([response.status, await response.text()]).toEqual([
-        409,
-        expect.stringContaining('feature level'),
-      ]);
   });
 });
 

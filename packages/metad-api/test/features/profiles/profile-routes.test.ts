@@ -1,4 +1,3 @@
-import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { hostNode } from '../../support/host-calls.ts';
 
@@ -9,7 +8,7 @@ const OWN_RULE = { path: '/nodes/web-1', mode: 1 };
 
 /** A host with the profiles base and web. */
 async function twoProfiles(host: object = {}) {
-  const calls = hostNode({ level: PROFILES_LEVEL });
+  const calls = hostNode();
   await calls.must(`PUT ${BASE}`, {
     cloudInit: {
       'user-data': config('base: 1'),
@@ -182,7 +181,7 @@ test.for([
   [HOST, { addresses: [], profiles: ['web', 'web'] }, /twice/],
   [HOST, { addresses: [], profiles: Array.from({ length: 17 }, (_, i) => `p${i}`) }, /at most 16/],
 ] as const)('PUT %s refuses %j', async ([target, body, message]) => {
-  await hostNode({ level: PROFILES_LEVEL }).refused(400, message, `PUT ${target}`, body);
+  await hostNode().refused(400, message, `PUT ${target}`, body);
 });
 
 test('boot files of profiles, and the profiles of a host with an identity, need an admin', async () => {
@@ -302,15 +301,4 @@ test('If-Match covers the files and the data of a profile', async () => {
     await must(`PUT ${target}`, change);
     expect((await call(`PUT ${WEB}`, { data: {} }, headers)).status).toBe(412);
   }
-});
-
-test('below their level, profiles are refused clearly, and their data reach nobody', async () => {
-  const { node, must, get, refused, raise } = hostNode({ level: PROFILES_LEVEL - 1 });
-  await refused(409, /a profile needs feature level 7/, `PUT ${WEB}`, {});
-  await refused(409, /a profile needs feature level 7/, `PUT ${HOST}`, { addresses: [], profiles: ['web'] });
-  await must(`PUT ${HOST}`, { addresses: [client], profiles: [] });
-  await must('PUT /v1/data/profiles/web', { a: '1' });
-  raise(PROFILES_LEVEL);
-  expect((await get('/v1/profiles')).profiles).toEqual([]);
-  expect((await node.metadata('/self/profile', { client })).status).toBe(404);
 });

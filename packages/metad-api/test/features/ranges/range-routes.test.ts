@@ -107,8 +107,3 @@ test('ranges are listed in pages, and by network', async () => {
   expect(await pages('limit=300')).toEqual([names.slice(0, 300), names.slice(300)]);
   expect(await pages('network=red&limit=2')).toEqual([[names[0], names[299]], [names[598]]]);
 });
-
-test('reading ranges needs feature level 3', async () => {
-  const port = ManagePort.open(2);
-  expect([await port.status('GET /v1/ranges'), await port.status(`GET ${ONE}`)]).toEqual([409, 409]);
-});

@@ -192,18 +192,3 @@ test.for([
 ] as const)('with FQDNs, the VM %j is called %j', ([vm, name]) => {
   expect(guestNameOf({ vm, fqdn: true })).toBe(name);
 });
-
-test('at feature level 7, a VM is enrolled without its proof, and the newer writes are refused', async () => {
-  const cluster = new EnrollingCluster(7);
-  await cluster.write('PUT', '/v1/profiles/base', { cloudInit: { 'user-data': 'base' } });
-  await cluster.write('PUT', '/v1/networks/red', { enroll: ['base'], tenant: '', enrollFqdn: false });
-  const via = cluster.start(await cluster.addKey('hv1'));
-  const host = await cluster.boot(vmOf(1), { via, headers: { 'x-metad-gateway-proof': 'a'.repeat(32) } });
-  expect((await cluster.hosts())[0]?.enrolled).toEqual({ network: 'red', uuid: uuidOf(1), vm: 'guest1' });
-  for (const [path, body] of [
-    ['networks/red', { tenant: 'red' }],
-    ['networks/red', { enrollFqdn: true }],
-    [`hosts/${host}`, { reattach: { uuid: uuidOf(2) } }],
-  ] as const)
-    await expect(cluster.write('PATCH', `/v1/${path}`, body)).rejects.toThrow('needs feature level 8');
-});

@@ -192,11 +192,8 @@ test('reports are listed in pages', async () => {
   expect(await node.report(`?cursor=${cursor}`)).toMatchObject({ reports: [{ name: 'web' }], cursor: null });
 });
 
-test('a reset needs feature level 3 and the scope rules', async () => {
-  const { raise, refused, as } = hostNode({ level: 2 });
-  for (const line of ['GET /v1/reports', 'DELETE /v1/reports/web'])
-    await refused(409, /feature level 3/, line);
-  raise(3);
+test('a reset needs the scope rules', async () => {
+  const { as } = hostNode();
   expect((await (await as({ write: true }))('DELETE /v1/reports/web')).status).toBe(403);
   expect((await (await as({ rules: true }))('DELETE /v1/reports/web')).status).toBe(200);
 });

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { hostNode } from '../../support/host-calls.ts';
 
 /** Version 1 sets `/r/key`, and version 2 hides it. */
-async function nodeWithHidden(level = 4) {
-  const calls = hostNode({ level });
+async function nodeWithHidden() {
+  const calls = hostNode();
   await calls.must('PUT /v1/data', { r: { key: 'secret', 'key-2': 'other' } });
   await calls.must('PUT /v1/data/r/key/path', 'x');
   return calls;
@@ -71,17 +71,4 @@ test('an erase removes hidden values, and neither an old read nor an undo brings
   await refused(410, /no longer kept/, 'POST /v1/undo', { version, overwrite: true });
   await must('POST /v1/undo', { version: 2 });
   expect(await get('/v1/data')).toEqual({ r: { 'key-2': 'other' } });
-});
-
-test('below feature level 4, an erase says that hidden values stay', async () => {
-  const { get, must } = await nodeWithHidden(3);
-  expect((await must('POST /v1/erase-preview', { path: '/r' })).body.hidden).toEqual({
-    count: 1,
-    erased: false,
-  });
-  const warningFor = async (path: string) =>
-    (await must('POST /v1/erase', { path })).headers.get('x-metad-warning');
-  expect(await warningFor('/r')).toContain('cannot be erased until feature level 4');
-  expect(await warningFor('/r/key-2')).toBeNull();
-  expect((await get('/v1/hidden')).values).toEqual({ '/r/key': 'secret' });
 });

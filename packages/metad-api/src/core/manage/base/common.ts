@@ -1,10 +1,11 @@
-import type { Leaf, StateView, Version } from '@metad/kv-store';
+import { type Leaf, ROOT, type StateView, type Version } from '@metad/kv-store';
+import { HOSTS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ProblemBody } from '../../../client/problem-details.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import { canonicalAddress } from '../../http/ip-address.ts';
 import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
-import type { Checked, Problem } from '../../http/problem.ts';
+import { type Checked, type Problem, unavailable } from '../../http/problem.ts';
 import type { CachedReader } from '../../read/cached-reader.ts';
 import type { Freshness } from '../../read/freshness.ts';
 import type { ReadScheduler, ScheduledRead } from '../../read/read-scheduler.ts';
@@ -24,7 +25,6 @@ import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { DETAILS } from './details-schema.ts';
-import { findLevelProblem } from './feature-level.ts';
 import type { CheckedWrite, ReviewedWrite, WriteToReview } from './write-plan.ts';
 
 // Helpers that most routes of the manage API use: the parts of the node, common query parameters, and functions that
@@ -191,5 +191,15 @@ export async function ensureReadable(
   { http, search }: RequestVariables,
   { freshness, feed }: ManageParts,
 ): Promise<Problem | null> {
-  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findLevelProblem);
+  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findMissingHosts);
+}
+
+/**
+ * A state that was stored by release 0.1.0 or 0.2.0 has mappings, but gets their hosts only when its feature level is
+ * raised. Until then, a read must not report that there are no hosts.
+ */
+function findMissingHosts(view: StateView): Problem | null {
+  if (view.featureLevel() >= HOSTS_LEVEL) return null;
+  if (view.leavesPage('mapping', ROOT, { after: null, limit: 1 }).length === 0) return null;
+  return unavailable('the stored mappings have not been converted to hosts yet; try again');
 }

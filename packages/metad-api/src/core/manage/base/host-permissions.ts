@@ -64,9 +64,9 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
 }
 
 function needsOfHost(view: StateView, command: PutHost): Need[] {
-  const { name, creates, addresses, macs, networks, mapping, rules, files, texts = [] } = command;
+  const { name, creates, addresses, macs, networks, mapping, rules, files } = command;
   const host = view.registry().host(name);
-  const given: Record<string, unknown> = { ...command, ...Object.fromEntries(texts) };
+  const given: Record<string, unknown> = { ...command };
   if (host && given.instanceId && given.instanceId === view.registry().instanceIdOf(host))
     given.instanceId = undefined;
   if (given.merge === (host?.merge ?? false)) given.merge = undefined;
@@ -134,11 +134,7 @@ export function needsOfUndo(
     ...(present && restored ? needsToRestore(name, present, restored) : [RULES]),
     ...needsOfMembers(
       name,
-      (member) =>
-        restored !== null &&
-        (member === 'merge'
-          ? present?.merge !== restored.merge
-          : present?.texts?.[member] !== restored.texts?.[member]),
+      (member) => member === 'merge' && restored !== null && present?.merge !== restored.merge,
     ),
   ];
 }

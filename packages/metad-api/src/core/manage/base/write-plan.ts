@@ -50,15 +50,8 @@ export interface WriteToReview {
 export interface ReviewedWrite {
   /** The operations to propose. The review may have added some. */
   readonly operations: Operations;
-  /** Completes the review after the write was applied or previewed. `access` lists the changes of who can read what. */
-  readonly review: (access: readonly AccessChange[]) => Promise<WriteReview>;
-}
-
-/** The remarks in the response to a write or its preview. */
-export interface WriteReview {
-  readonly warnings: readonly Warning[];
-  /** Whether an address was reassigned to another host, and the cluster's feature level is too low to undo that. */
-  readonly isUndoBlocked: boolean;
+  /** Returns the warnings, after the write was applied or previewed. `access` lists the changes of who can read what. */
+  readonly review: (access: readonly AccessChange[]) => Promise<readonly Warning[]>;
 }
 
 /** A write that has passed the checks of this node. */

@@ -1,14 +1,5 @@
 import { hash } from 'node:crypto';
-import {
-  isIdempotencyKey,
-  isUndo,
-  type Operations,
-  ROOT,
-  type StateView,
-  type WriteCommand,
-  writeOf,
-} from '@metad/kv-store';
-import { HOST_TEXTS_LEVEL, HOSTS_LEVEL, levelOfOperations } from '@metad/kv-store/internal';
+import { isIdempotencyKey, isUndo, ROOT, type StateView, type WriteCommand, writeOf } from '@metad/kv-store';
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
@@ -22,7 +13,6 @@ import type { PortContext, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { response } from '../../routing/schemas.ts';
 import { contentOf, documentAnswer, type ManageParts } from '../base/common.ts';
-import { findLaterPart, withoutEmptyLaterParts } from '../base/feature-level.ts';
 import { withoutPresentModes } from '../base/host-permissions.ts';
 import { findReadLack, findWriteLack, isAdministrative } from '../base/permissions.ts';
 import type { CheckedWrite, WritePlan, WriteRequest } from '../base/write-plan.ts';
@@ -110,27 +100,6 @@ export async function write(c: PortContext, plan: WritePlan, parts: ManageParts)
  * then passed to `Replica.preview` instead of being appended to the log.
  */
 export async function propose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
-  const { operations } = plan;
-  const level = () => parts.feed.read((view) => view.featureLevel());
-  if (isUndo(operations) || findLaterPart(operations, level()) === null)
-    return await checkAndPropose(c, plan, parts);
-  // A part of the write needs a higher feature level. But this node may not know yet that the level has risen.
-  const problem = await parts.freshness.passBarrier();
-  if (problem !== null) return problem;
-  const sent = withoutEmptyLaterParts(operations, level());
-  // From `HOST_TEXTS_LEVEL` on, this node must refuse the write: the leader accepts every name in `PutHost.texts`, and
-  // does not know which level each one needs.
-  const refusal = level() < HOST_TEXTS_LEVEL ? null : findLaterPart(sent, level());
-  if (refusal !== null) return refusal;
-  // Below that level the leader decides: a new cluster raises its level right after its first election, and the leader
-  // lets the write wait for that. The leader's refusal does not say which feature is affected, so the problem of
-  // `findLaterPart` replaces it.
-  const result = await checkAndPropose(c, { ...plan, operations: sent }, parts);
-  const isConflict = 'reason' in result && result.reason === 'conflict';
-  return (isConflict && findLaterPart(sent, level())) || result;
-}
-
-async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
   const request = writeRequestOf(c);
   const { identity } = request;
   const headers: z.output<typeof WRITE_HEADERS> = c.req.valid('header' as never);
@@ -158,7 +127,7 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   const reviewed =
     parts.reviewWrite && isAdministrative(operations)
       ? await parts.reviewWrite({ operations, warnings, identity, mayReadRules })
-      : ok({ operations, review: () => Promise.resolve({ warnings, isUndoBlocked: false }) });
+      : ok({ operations, review: () => Promise.resolve(warnings) });
   if (reviewed.type === 'problem') return reviewed.problem;
 
   // 4. Build one command, and replicate or preview it.
@@ -166,7 +135,8 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
     author: authorOf(request, headers['x-metad-author']),
     idempotencyKey,
     preconditions: plan.preconditions ?? [],
-    ...adminMark(operations, identity, parts),
+    // The state machine lets only an admin change hosts that may request identity tokens.
+    ...(isAdministrative(operations) && allows(identity, 'admin') && { isByAdmin: true }),
   });
   const checked = { command, plan, request, review: reviewed.value.review, mayReadRules };
   return await (plan.isPreview ? (parts.preview?.(checked) ?? NOT_FOUND) : replicate(checked, parts));
@@ -193,7 +163,7 @@ async function replicate(
   // this write. A repeated request returns an earlier version too, but must get the warnings of its first attempt.
   const mayChangeAccess =
     isAdministrative(command.operations) && (repeated ? !plan.requestKey : version > versionBefore);
-  const { warnings, isUndoBlocked } = await review(
+  const warnings = await review(
     mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
   );
   const lines = [
@@ -201,29 +171,13 @@ async function replicate(
     ...warnings.map((one) => `warning: ${textOf(one)}`),
   ];
   const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
-  const marks = { ...(isUndoBlocked && BLOCKED), ...(isFinal && FINAL), ...(repeated && REPLAYED) };
+  const marks = { ...(isFinal && FINAL), ...(repeated && REPLAYED) };
   return answerOf({
     form,
     body: renderConfirmation(form, isFinal ? NOT_KEPT : note),
     version,
     headers: { ...marks, ...warningHeaders(warnings) },
   });
-}
-
-/**
- * Marks the write of an admin, so that the state machine lets it change hosts that may request identity tokens. Below
- * the feature level `HOSTS_LEVEL` there are no such hosts, and older nodes can't read the mark.
- */
-function adminMark(
-  operations: Operations,
-  identity: Identity,
-  { feed }: ManageParts,
-): Pick<WriteCommand, 'isByAdmin'> {
-  const isMarked =
-    isAdministrative(operations) &&
-    allows(identity, 'admin') &&
-    (levelOfOperations(operations) >= HOSTS_LEVEL || feed.read((view) => view.featureLevel()) >= HOSTS_LEVEL);
-  return isMarked ? { isByAdmin: true } : {};
 }
 
 /** Returns the operations and the idempotency key to propose, if the sender may make the write. */
@@ -247,6 +201,5 @@ function authorizeWrite(
 const SECRET = { 'Cache-Control': 'no-store' };
 export const REPLAYED = { 'Idempotency-Replayed': 'true' };
 const FINAL = { [UNDO_HEADER]: 'none' };
-const BLOCKED = { [UNDO_HEADER]: 'blocked' };
 const NOT_KEPT =
   "this write can't be undone: the removed content was not kept, because it is larger than max_undo_size, or because a disk or the cluster's state is full";

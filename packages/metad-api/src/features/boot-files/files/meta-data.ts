@@ -16,11 +16,6 @@ export interface MetaData {
   readonly fields: YamlMap;
   /** The places of the keys that occur twice in a map. */
   readonly repeated: readonly string[];
-  /**
-   * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up to
-   * 0.3.0 can't read such a file.
-   */
-  readonly hasPyYamlOnlyForms: boolean;
   /** A message about a no-break space or the like, where YAML needs an ordinary space. Null if there is none. */
   readonly oddSpace: string | null;
 }
@@ -41,13 +36,7 @@ function parse(bytes: Buffer): Checked<MetaData> {
     return invalid(
       `has an instance-id that is empty or not text (${file.locate(['instance-id'])}); write one such as i-1, or remove the line`,
     );
-  return ok<MetaData>({
-    instanceId,
-    fields,
-    repeated,
-    hasPyYamlOnlyForms: file.hasPyYamlOnlyForms,
-    oddSpace,
-  });
+  return ok<MetaData>({ instanceId, fields, repeated, oddSpace });
 }
 
 /** Parses a valid file again when its first key is located. The cache keeps no places, because only warnings need them. */

@@ -35,11 +35,6 @@ export type YamlFile =
       /** The places of the keys that occur twice in a map. The last one is used. */
       readonly repeated: readonly string[];
       readonly locate: Locate;
-      /**
-       * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up
-       * to 0.3.0 can't read such a file.
-       */
-      readonly hasPyYamlOnlyForms: boolean;
       /** A message about a no-break space or the like, which YAML takes for a letter. Null if there is none. */
       readonly oddSpace: string | null;
       /** Says why cloud-init's own parser would refuse the file; null if it would not. */
@@ -118,7 +113,6 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
     value: isEmpty ? EMPTY_MAP : value,
     repeated: values.repeated,
     locate: locator(value, values.places),
-    hasPyYamlOnlyForms: rewritten !== null,
     oddSpace,
     findCloudInitFault,
   };

@@ -79,7 +79,7 @@ export function readGuestPage(text: string): { guests: GuestRow[]; next: number 
 interface RowStatus extends GuestStatus {
   readonly emptyBoot: Refusal | null;
   readonly hasFailed: boolean;
-  /** See `KnownGateways.refusedAt`. Gateways need a feature level at which all members know that cause. */
+  /** See `KnownGateways.refusedAt`. */
   readonly gatewayRefusedAt?: number;
 }
 

@@ -1,5 +1,5 @@
 import type { Operations } from '@metad/kv-store';
-import { HOSTS_LEVEL, type Preview } from '@metad/kv-store/internal';
+import type { Preview } from '@metad/kv-store/internal';
 import type { Reach } from '../../../client/delivery.ts';
 import { type Checked, detailed, type MessageWithDetails, ok } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';
@@ -31,10 +31,7 @@ export interface ReachReport extends Effects {
   readonly warnings: readonly (string | MessageWithDetails)[];
 }
 
-/**
- * Computes the reach of a previewed write. The result is null unless the request has `reach=true`. It is also null
- * below feature level 3, where the state has no list of the clients.
- */
+/** Computes the reach of a previewed write. The result is null unless the request has `reach=true`. */
 export async function findReachIfAsked(
   { http, search }: Pick<RequestVariables, 'http' | 'search'>,
   write: { readonly preview: Preview; readonly operations: Operations },
@@ -42,7 +39,6 @@ export async function findReachIfAsked(
 ): Promise<Checked<ReachReport | null>> {
   if (search?.get('reach') !== 'true') return ok(null);
   return await scans.run(http, function* (scan) {
-    if (scan.view.featureLevel() < HOSTS_LEVEL) return ok(null);
     return ok(yield* findReach(scan, write.preview, write.operations, deliveryTracker.clusterRequests()));
   });
 }

@@ -79,7 +79,7 @@ export class Enroller {
   }
 
   async #enroll(response: PendingResponse, nic: string): Promise<Problem | null> {
-    const { replica, feed, freshness, barriers, callers } = this.#parts;
+    const { replica, freshness, barriers, callers } = this.#parts;
     const { request, path } = response;
     const refuse = (reason: EnrollmentRefusal, problem = TRY_AGAIN): Problem => {
       noteReason(response, reason);
@@ -101,10 +101,7 @@ export class Enroller {
       const gateway = caller.gateway ?? '';
       if (writes === 0 && !this.#writes.has(vm.uuid) && !this.#rate.allows(gateway))
         return refuse(TOO_FAST, WAIT);
-      const outcome = await this.#write(
-        feed.read((view) => enrollCommand(view, nic, vm)),
-        gateway,
-      );
+      const outcome = await this.#write(enrollCommand(nic, vm), gateway);
       if ('message' in outcome) failure = { cause: 'writeFailed', message: outcome.message };
       else if (!this.#needsHost(callers.identify(request))) return null;
     }

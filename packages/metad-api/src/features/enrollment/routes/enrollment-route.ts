@@ -65,7 +65,7 @@ function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<En
     return conflict(
       "the gateway does not report the VM's tags; run curl http://169.254.169.254/nocloud/meta-data in the VM, which enrolls it",
     );
-  const command = enrollCommand(view, nic, { vm: name, uuid, nics, tags, proof });
+  const command = enrollCommand(nic, { vm: name, uuid, nics, tags, proof });
   const obstacle = findEnrollmentObstacle(view.registry(), command);
   if (obstacle?.cause === 'off')
     return conflict(

@@ -1,11 +1,10 @@
 import { createRoute } from '@hono/zod-openapi';
-import { ENROLLMENT_LEVEL, type HostRecord, isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { type HostRecord, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { OrphanList } from '../../../client/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../../core/http/problem.ts';
 import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
-import { levelTooLow } from '../../../core/manage/base/feature-level.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
@@ -76,8 +75,6 @@ async function findOrphans(
   const { feed, freshness, inventories, gatewayContacts, gatewayWatch } = parts;
   const problem = await freshness.passBarrier();
   if (problem !== null) return refuse(problem);
-  if (feed.read((view) => view.featureLevel()) < ENROLLMENT_LEVEL)
-    return refuse(levelTooLow({ feature: 'enrollment', level: ENROLLMENT_LEVEL }));
   // Only the hosts that exist now are checked. The VM of a later one may be newer than the lists.
   const { version } = feed;
   const hosts = await readEnrolled(network, parts);
@@ -190,7 +187,7 @@ function describeFailures(failures: readonly ListFailure[]): string {
         : `${name} can't list all VMs: ${JSON.stringify(problem)}`,
     );
   const advice = failures.some(({ problem }) => problem === null)
-    ? '. Each gateway must be running release 0.7.0 or later, and must be connected to this node. Remove a retired gateway with metadctl gateway remove'
+    ? '. Each gateway must be connected to this node. Remove a retired gateway with metadctl gateway remove'
     : '';
   return `not all gateways have listed their VMs: ${named.join('; ')}${more}${advice}`;
 }

@@ -1,13 +1,12 @@
 import { createPublicKey } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type AssignedNetwork, specOf } from '../../../client/gateway-assignments.ts';
 import type { GatewayListBody, ManagedGatewayKey, NewGateway } from '../../../client/managed-gateways.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { readExpiry } from '../../../core/http/expiry.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
+import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import {
   answerDocument,
   documentContent,
@@ -101,11 +100,6 @@ const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayLi
 
 const GATEWAY_PATH = '/v1/gateways/:name{[^]+}';
 
-export function levelTooLow(things: string, level: number): Problem {
-  const message = `${things} need feature level ${level}: upgrade all nodes, and see metadctl status`;
-  return { reason: 'conflict', message };
-}
-
 /** `/v1/gateways`: the keys with which hypervisors may request metadata for the NICs of some networks. */
 export function gatewayRoutes(app: PortApp, parts: GatewayParts): void {
   listRoute(app, parts);
@@ -156,11 +150,6 @@ function addKeyRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     if (wanted.type === 'problem') return respond(c, wanted.problem);
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
-    if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL)
-      return respond(c, levelTooLow('gateways', GATEWAYS_LEVEL));
-    const { managedBridges, segments } = wanted.value;
-    if ((managedBridges || segments) && parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
-      return respond(c, levelTooLow(managedBridges ? 'managed bridges' : 'segments', ASSIGNMENTS_LEVEL));
     if (parts.feed.read((view) => hasLeftAssignment(view, wanted.value.name, parts))) {
       // Each change drops the assignments of removed gateways, even an empty one.
       const dropped = await writer.write(c, { gateways: [] });
@@ -219,8 +208,6 @@ function assignRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
   addRoute(app, route, async (c) => {
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
-    if (parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
-      return respond(c, levelTooLow('assignments of gateways', ASSIGNMENTS_LEVEL));
     // A gateway may have confirmed a withdrawal only to other nodes.
     await parts.gatewayWatch.refresh();
     return respond(c, await writer.write(c, c.req.valid('json'), c.req.valid('header')['idempotency-key']));

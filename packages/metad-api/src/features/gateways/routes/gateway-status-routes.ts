@@ -1,5 +1,4 @@
 import { createRoute } from '@hono/zod-openapi';
-import { GATEWAY_FLAGS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
 import { ASSIGNMENT_STATES, type AssignmentStatus } from '../../../client/gateway-assignments.ts';
@@ -28,7 +27,6 @@ import { noGateway } from '../assignments/assignment-plan.ts';
 import { ASSIGNED_NETWORK } from '../assignments/assignment-schemas.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
 import { readEnrollment } from '../status/refused-vms.ts';
-import { levelTooLow } from './gateway-routes.ts';
 
 const PROBLEM = z.object({
   kind: z.enum(GATEWAY_PROBLEMS),
@@ -179,8 +177,6 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
   addRoute(app, route, async (c) => {
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
-    if (parts.feed.read((view) => view.featureLevel()) < GATEWAY_FLAGS_LEVEL)
-      return respond(c, levelTooLow('requests to mark a gateway as off', GATEWAY_FLAGS_LEVEL));
     const name = nameIn(c);
     if (!parts.feed.read(gatewayKeysIn).some((key) => key.name === name)) return respond(c, noGateway(name));
     const flag = gatewayFlag(

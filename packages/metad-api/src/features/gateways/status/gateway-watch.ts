@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Setting, type StateView, writeOf } from '@metad/kv-store';
-import { GATEWAY_FLAGS_LEVEL } from '@metad/kv-store/internal';
 import type { AssignmentStatus } from '../../../client/gateway-assignments.ts';
 import type {
   GatewayDetails,
@@ -89,7 +88,7 @@ export class GatewayWatch {
     if (!feed.isLive || freshness.findProblem() !== null) return;
     const gateways = feed.read((view) => this.#collect(view));
     for (const { name, wasSeen } of gateways) gatewayContacts.dropSilent(name, { keepsLast: wasSeen });
-    const settings = feed.read(supportsFlags) ? gateways.flatMap((one) => one.flagUpdates) : [];
+    const settings = gateways.flatMap((one) => one.flagUpdates);
     // A node that is out of touch would write flags for an old state, and could remove a newer mark.
     if (settings.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
     this.#isWriting = true;
@@ -122,17 +121,11 @@ export class GatewayWatch {
   }
 
   list(view: StateView): GatewayStatusList {
-    // Release 0.6.0 responds to an unknown query like a node that does not serve.
-    const otherCause = supportsFlags(view) ? '' : ', or its release is too old';
-    const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
-      ...one,
-      reason: one.reason + otherCause,
-    }));
     const revision = revisionIn(view);
     const cluster = this.#parts.replica.status().trusted?.cluster;
     return {
       gateways: this.#statusesOf(view, this.#collect(view)),
-      unresponsive,
+      unresponsive: this.#parts.queries.unresponsive,
       ...(revision > 0 && { revision, ...(cluster && { cluster }) }),
     };
   }
@@ -230,12 +223,11 @@ export class GatewayWatch {
   #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
     const { gatewayContacts, clock } = this.#parts;
     const duplicates = findDuplicates(gatewayContacts);
-    const canStoreFlags = supportsFlags(view);
     const { assignees } = this.#parts.gateways.assignments(view);
     return gateways.flatMap((known) => {
       const { name, endpoints, removed, markedOff } = known;
       if (removed && endpoints.length === 0) return [];
-      const state = this.#stateOf(known, canStoreFlags);
+      const state = this.#stateOf(known);
       const problems =
         state === 'silent'
           ? [silenceOf(endpoints[0])]
@@ -275,7 +267,7 @@ export class GatewayWatch {
     );
   }
 
-  #stateOf({ endpoints, wasSeen, markedOff }: KnownGateway, canStoreFlags: boolean): GatewayState {
+  #stateOf({ endpoints, wasSeen, markedOff }: KnownGateway): GatewayState {
     const { replica, gatewayContacts, queries, freshness, clock } = this.#parts;
     this.#servingSince ??= clock.now();
     if (endpoints.some((one) => gatewayContacts.isRecent(one.lastSeenAt)))
@@ -283,13 +275,9 @@ export class GatewayWatch {
     if (markedOff !== null) return 'off';
     // An invited learner can't query the members.
     if (isInvited(replica.status())) return 'unknown';
-    // The members that don't respond may be in contact with the gateway: this node is cut off, or they have release 0.6.0.
-    if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreFlags)) return 'unknown';
-    if (!wasSeen) return canStoreFlags ? 'new' : 'unknown';
+    // This node is cut off, and the members that don't respond may be in contact with the gateway.
+    if (queries.unresponsive.length > 0 && freshness.isStale) return 'unknown';
+    if (!wasSeen) return 'new';
     return gatewayContacts.isRecent(this.#servingSince) ? 'unknown' : 'silent';
   }
-}
-
-function supportsFlags(view: StateView): boolean {
-  return view.featureLevel() >= GATEWAY_FLAGS_LEVEL;
 }

@@ -1,7 +1,6 @@
 import type { StateView } from '@metad/kv-store';
 import { tenantOfNetwork } from '@metad/kv-store/internal';
 import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
-import { lostNetworksInText } from '../../../client/older-nodes.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { segmentId } from '../../records/assignments.ts';
 import type { GatewayReport } from './gateway-report.ts';
@@ -31,5 +30,5 @@ function titleOf(network: string, tenant?: string): string {
 
 /** Returns the part of a gateway's assignment that it keeps although a restored cluster does not have it. */
 export function lostInRestore({ body: { assignment } }: GatewayReport): readonly AssignedNetwork[] {
-  return assignment?.lost ?? lostNetworksInText(assignment?.waiting ?? []);
+  return assignment?.lost ?? [];
 }

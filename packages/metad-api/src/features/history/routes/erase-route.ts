@@ -1,10 +1,9 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { EraseBody } from '../../../client/documents.ts';
 import type { ErasePreview } from '../../../client/manage-client.ts';
-import { type Checked, ok, type Problem } from '../../../core/http/problem.ts';
+import { type Checked, ok } from '../../../core/http/problem.ts';
 import { readPath } from '../../../core/http/target.ts';
 import {
   answerDocument,
@@ -12,7 +11,6 @@ import {
   type ManageParts,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { findLevelProblem } from '../../../core/manage/base/feature-level.ts';
 import { refuseConditions } from '../../../core/manage/write/conditions.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
@@ -21,7 +19,7 @@ import type { PortApp } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { jsonBody, needs, response, type ShapeOf } from '../../../core/routing/schemas.ts';
-import { inTurns, type Steps } from '../../../core/steps.ts';
+import type { Steps } from '../../../core/steps.ts';
 
 // An empty path would be the root, and an unset shell variable would erase everything.
 const BODY = z.strictObject({
@@ -66,11 +64,7 @@ const PREVIEW = createRoute({
             hidden: z
               .object({
                 count: z.int(),
-                erased: z
-                  .boolean()
-                  .describe(
-                    `Whether an erase removes the hidden values (such as /a while /a/b exists). False below feature level ${ERASES_HIDDEN_LEVEL}`,
-                  ),
+                erased: z.boolean().describe('Always true: an erase removes the hidden values'),
               } satisfies ShapeOf<NonNullable<ErasePreview['hidden']>>)
               .optional()
               .describe(
@@ -83,58 +77,39 @@ const PREVIEW = createRoute({
   },
 });
 
-const TOO_LOW: Problem = {
-  reason: 'conflict',
-  message: `an erase needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
-};
-
-const HIDDEN_STAY = `hidden values at or below the path (such as /a while /a/b exists) cannot be erased until feature level ${ERASES_HIDDEN_LEVEL}; GET /v1/hidden/PATH lists them`;
-
 /**
- * `/v1/erase`: removes old values from the history and from what is kept for undo. From `ERASES_HIDDEN_LEVEL` on, it
- * also removes hidden values, such as the value of `/a` while `/a/b` exists.
+ * `/v1/erase`: removes old values from the history and from what is kept for undo. It also removes
+ * hidden values, such as the value of `/a` while `/a/b` exists.
  */
 export function eraseRoutes(app: PortApp, parts: ManageParts): void {
   for (const route of [ERASE, PREVIEW]) {
     addRoute(app, route, async (c) => {
       const read = readPath(c.req.valid('json').path, parts.settings);
       if (read.type === 'problem') return respond(c, read.problem);
-      const problem = (await parts.freshness.passBarrier()) ?? (parts.feed.read(findLevelProblem) && TOO_LOW);
+      const problem = await parts.freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const path = read.value;
       if (route !== ERASE)
         return answerDocument(c, parts.scheduler, `erasable ${path}`, (view) => readPreview(view, path));
-      const readPage: HiddenPages = (after) => parts.feed.read((view) => view.hiddenPage(path, after));
-      const hiddenLeft = parts.feed.read(erasesHidden) ? 0 : (await inTurns(countHidden(readPage))).count;
-      return write(
-        c,
-        { operations: [{ type: 'erase', path }], warnings: hiddenLeft > 0 ? [HIDDEN_STAY] : [] },
-        parts,
-      );
+      return write(c, { operations: [{ type: 'erase', path }] }, parts);
     });
   }
 }
 
 function* readPreview(view: StateView, path: string): Steps<Checked<Document>> {
   const { inHistory, inKept, isPresent } = yield* view.erasable(path);
-  const { count } = yield* countHidden((after) => view.hiddenPage(path, after));
-  const hidden = count === 0 ? {} : { hidden: record({ count, erased: erasesHidden(view) }) };
+  const count = yield* countHidden(view, path);
+  const hidden = count === 0 ? {} : { hidden: record({ count, erased: true }) };
   return ok(
     record({ path, versions: new Set([...inHistory, ...inKept]).size, present: isPresent, ...hidden }),
   );
 }
 
-function erasesHidden(view: StateView): boolean {
-  return view.featureLevel() >= ERASES_HIDDEN_LEVEL;
-}
-
-type HiddenPages = (after: string | null) => ReturnType<StateView['hiddenPage']>;
-
-function* countHidden(readPage: HiddenPages): Steps<{ readonly count: number }> {
+function* countHidden(view: StateView, path: string): Steps<number> {
   let count = 0;
-  for (let page = readPage(null); ; page = readPage(page.last)) {
+  for (let page = view.hiddenPage(path, null); ; page = view.hiddenPage(path, page.last)) {
     count += page.paths.length;
-    if (page.last === null) return { count };
+    if (page.last === null) return count;
     yield;
   }
 }

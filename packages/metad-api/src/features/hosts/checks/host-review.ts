@@ -4,16 +4,14 @@ import {
   CLIENT_MODE_SETTING,
   type HostRecord,
   isMacClient,
-  LOOSE_YAML_LEVEL,
   networkNameOf,
   type PutHost,
   type PutProfile,
   profilePathOf,
   type SessionMode,
 } from '@metad/kv-store/internal';
-import { type Checked, detailed, ok, type Problem, refuse } from '../../../core/http/problem.ts';
+import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { areSameFiles, WrittenFiles } from '../../boot-files/checks/written-files.ts';
-import { readMetaData } from '../../boot-files/files/meta-data.ts';
 import { replacesData } from '../../isolation/isolation-warnings.ts';
 import { findSessionProblem, readNetwork } from '../../networks/networks.ts';
 import { UUID } from '../../records/gateway-protocol.ts';
@@ -76,8 +74,6 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       modes.has(name) ? modes.get(name) : host && registry.session(name),
     );
     if (problem !== null) return refuse(problem);
-    const yamlProblem = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
-    if (yamlProblem !== null) return refuse(detailed(yamlProblem, { file: 'meta-data' }));
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
       warnings.push(...warningsAbout(view, operation, presentAddresses, operations));
   }
@@ -125,21 +121,6 @@ function warningsOfProfile(
   return [
     `the boot files of ${name} apply only at a VM's first boot; to update running VMs, change the profile's data, which metad-agent watches in the guests`,
   ];
-}
-
-/**
- * Refuses a `meta-data` that is not strict YAML while the cluster may have older nodes. Every node must parse the
- * stored file to serve it, and older nodes parse only strict YAML.
- */
-function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Problem | null {
-  const [, base64] = files?.find(([file]) => file === 'meta-data') ?? [];
-  if (base64 === undefined || view.featureLevel() >= LOOSE_YAML_LEVEL) return null;
-  const read = readMetaData(Buffer.from(base64, 'base64'));
-  if (read.type === 'problem' || !read.value.hasPyYamlOnlyForms) return null;
-  return {
-    reason: 'conflict',
-    message: `meta-data of ${JSON.stringify(name)} is not strict YAML, and non-strict YAML needs feature level ${LOOSE_YAML_LEVEL}; indent the continuation lines inside brackets and quotes, or upgrade all nodes`,
-  };
 }
 
 /**

@@ -2,7 +2,7 @@ import type { ContentCommand } from '@metad/kv-store';
 import { dataPathOf, isMacClient, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal';
 import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
-import { HOST_MEMBERS, type HostMemberChanges, mapMembers } from '../../../client/host-members.ts';
+import { type HostMemberChanges, mapMembers } from '../../../client/host-members.ts';
 import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../../client/managed-hosts.ts';
 import type { Grant } from '../../../client/managed-records.ts';
 import {
@@ -104,9 +104,7 @@ const HOST_BODY = z.strictObject({
         .optional(),
     })
     .optional()
-    .describe(
-      'Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin", and feature level 8',
-    ),
+    .describe('Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin"'),
   takeOver: z.boolean().optional().describe('Reassign the addresses to this host if they are already in use'),
 } satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
@@ -202,9 +200,6 @@ export function* putHost(
   if (rules.type === 'problem') return rules;
   const boot = yield* readBoot(body, limits);
   if (boot.type === 'problem') return boot;
-  const texts = HOST_MEMBERS.flatMap(([member, { since }]) =>
-    since && typeof body[member] === 'string' ? [[member, body[member]] as const] : [],
-  );
   const host: PutHost = {
     type: 'putHost',
     name,
@@ -218,7 +213,6 @@ export function* putHost(
     tenant: body.tenant,
     session: body.session,
     identity: body.identity && storedIdentity(body.identity),
-    ...(texts.length > 0 && { texts }),
     ...(body.profiles && { profiles: body.profiles }),
     ...(body.merge !== undefined && { merge: body.merge }),
     ...boot.value,

@@ -34,8 +34,7 @@ import { describedMembers } from '../../records/member-schemas.ts';
 // Builds the documents of hosts, and of addresses without a host, for responses. Each address has a grant: a mapping
 // with its rules. A host's document shows the grant of its first address, and under `differs` the grants that are not
 // equal to it. A host without addresses shows its parked grant, which it keeps for its next address.
-// MAC addresses are in `macs` and `macsDiffer`, because programs up to release 0.5.0 refuse them in `addresses` and
-// `differs`.
+// MAC addresses are listed separately, in `macs` and `macsDiffer`.
 
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
@@ -288,7 +287,6 @@ function hostDocument(
     instanceId,
     ...(tenant !== '' && { tenant }),
     ...(session && { session }),
-    ...host.texts,
     ...(host.merge && { merge: true }),
     ...(identity && { identity: identityDocument(identity) }),
     ...(host.enrolled && { enrolled: record(host.enrolled) }),

@@ -25,7 +25,7 @@ import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';
 import { type Sessions, TOKEN_NEEDED } from '../../sessions/sessions.ts';
 import { AUDIENCE } from '../host-identity.ts';
-import { ALGORITHM, findIdentityLevelProblem } from '../issuer.ts';
+import { ALGORITHM } from '../issuer.ts';
 import { IDENTITY_PATH, NO_IDENTITY, type TokenSigner } from '../token-claims.ts';
 
 const MAX_BODY_BYTES = 1024;
@@ -93,8 +93,7 @@ export class IdentityTokens {
     const barrierProblem = await this.#passBarrier();
     if (barrierProblem !== null) return refuse(barrierProblem);
     const stored = feed.read((view) => view.setting(ISSUER_SETTING));
-    if (stored === undefined || signer === undefined)
-      return refuse({ ...OFF, message: (feed.read(findIdentityLevelProblem) ?? OFF).message });
+    if (stored === undefined || signer === undefined) return refuse(OFF);
     // The barrier may have applied changes to proxies, instance ids, address owners and session modes.
     const callerNow = callers.identify(request);
     const { client } = callerNow;

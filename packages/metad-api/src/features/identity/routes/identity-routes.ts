@@ -36,7 +36,6 @@ import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/
 import {
   ALGORITHM,
   CONFIGURATION_PATH,
-  findIdentityLevelProblem,
   ISSUER,
   issuerWarnings,
   jwkSet,
@@ -139,8 +138,7 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, feed, replica } = parts;
   addRoute(app, READ, async (c) => {
     const { http, search, form } = c.var;
-    const problem =
-      (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findIdentityLevelProblem);
+    const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     const now = clusterTimeOf(replica);
     return respond(
@@ -155,7 +153,7 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
     command: IssuerCommand,
     warnings: string[] = [],
   ): Promise<Response> => {
-    const problem = (await freshness.passBarrier()) ?? feed.read(findIdentityLevelProblem);
+    const problem = await freshness.passBarrier();
     return problem === null ? write(c, { operations: [command], warnings }, parts) : respond(c, problem);
   };
   addRoute(app, SET, (c) => {

@@ -212,12 +212,4 @@ describe('the issuer', () => {
     expect(await warningsOf('https://a:9611/metad')).toContain('/metad/.well-known/');
     expect(await warningsOf('https://a:9611')).toBeNull();
   });
-
-  test('needs feature level 3, and no write has the mark of an admin before', async () => {
-    const { node, must, refused } = hostNode({ level: 2 });
-    await refused(409, /identity needs feature level 3/, 'PUT /v1/identity', ISSUER);
-    await refused(409, /identity needs feature level 3/, 'GET /v1/identity');
-    await must('PUT /v1/mapping/10.0.0.1', { node: '/nodes/web' });
-    expect(node.replica.writes.map(({ isByAdmin }) => isByAdmin)).toEqual([undefined]);
-  });
 });

@@ -1,6 +1,5 @@
 import { gzipSync } from 'node:zlib';
 import { writeOf } from '@metad/kv-store';
-import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { MAX_JOINED_BYTES } from '../../../../src/features/boot-files/user-data/join.ts';
 import { hostNode } from '../../../support/host-calls.ts';
@@ -11,7 +10,7 @@ const [FIRST, SECOND] = ['#cloud-config\npackages: [first]\n', '#cloud-config\nr
 const having = (file: unknown) => ({ cloudInit: { 'user-data': file } });
 
 async function stacked() {
-  const calls = hostNode({ level: MERGE_LEVEL });
+  const calls = hostNode();
   await calls.must(`PUT ${BASE}`, having(FIRST));
   await calls.must(`PUT ${WEB}`, { ...having(SECOND), merge: true });
   await calls.must(`PUT ${HOST}`, { addresses: ['10.0.0.1'], profiles: ['base', 'web'] });
@@ -187,15 +186,4 @@ test('an empty key warns if it drops the list of an earlier file', async () => {
   expect(String((await get(HOST)).warnings)).toMatch(/empty key packages drops.*"web"/);
   await must(`PATCH ${HOST}`, { ...having(FIRST), merge: true });
   expect((await get(HOST)).warnings).toBeUndefined();
-});
-
-test('below its level, only merge: false is accepted', async () => {
-  const { must, refused } = hostNode({ level: MERGE_LEVEL - 1 });
-  for (const [path, body] of [
-    [WEB, {}],
-    [HOST, { addresses: [] }],
-  ] as const) {
-    await refused(409, /merging boot files needs feature level 8/, `PUT ${path}`, { ...body, merge: true });
-    await must(`PUT ${path}`, { ...body, merge: false });
-  }
 });

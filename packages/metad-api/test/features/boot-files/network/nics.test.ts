@@ -1,4 +1,3 @@
-import { MACS_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { findForeignNics } from '../../../../src/features/boot-files/network/nics.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
@@ -26,7 +25,7 @@ test.for<[string, string, boolean]>([
 });
 
 test('a write of only files, or of only MAC addresses, is compared with the stored host', async () => {
-  const port = ManagePort.open(MACS_LEVEL);
+  const port = ManagePort.open();
   const warningOf = async (request: string, body?: object, sender = port) =>
     (await sender.must(request, body)).headers.get('x-metad-warning') ?? '';
   const files = (mac: string) => ({ cloudInit: { 'network-config': version2(mac) } });

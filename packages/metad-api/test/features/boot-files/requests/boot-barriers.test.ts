@@ -14,7 +14,7 @@ const cloudInit = { 'user-data': '#cloud-config\n', 'meta-data': 'public-keys: [
 const NO_QUORUM = { type: 'unavailable', message: 'no quorum' } as const;
 
 async function openGuest(settings: object = { sharesBootBarriers: true }) {
-  const cluster = new GatewayCluster(MAX_FEATURE_LEVEL, {
+  const cluster = new GatewayCluster({
     settings: { ...DEFAULT_METAD_SETTINGS, ...settings },
     staleAfterMs: 60_000,
   });

@@ -1,4 +1,4 @@
-import { HOLD_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
 import type { RequestReport } from '../../../../src/core/http/observer.ts';
 import { ADDRESS, PROXY, TenantNode, viaProxy } from '../../../support/tenant-node.ts';
@@ -10,7 +10,7 @@ const FILES = { cloudInit: { 'user-data': '#!/bin/sh' } };
 
 async function holdingNode(parts: NodeParts = {}): Promise<TenantNode> {
   const node = new TenantNode({}, parts);
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: HOLD_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   await node.write('PUT', '/v1/networks/default', { holdUnregistered: true });
   return node;
 }
@@ -95,18 +95,19 @@ test('a stale node leaves out the mark, so that the guest asks another node', as
   expect(await ask(node, '/openstack')).toBe(503);
 });
 
-test('the setting needs its level, is shown only if true, and survives a write that omits it', async () => {
+test('the setting is shown only if true, and survives a write that omits it', async () => {
   const node = new TenantNode();
   const put = (body: object) => node.manage('PUT', '/v1/networks/red', body);
   const get = async () => (await node.manage('GET', '/v1/networks/red')).json();
-  const refused = await put({ holdUnregistered: true });
-  expect([refused.status, await refused.text()]).toEqual([409, expect.stringContaining('feature level 6')]);
   await put({ holdUnregistered: false });
   expect(await get()).not.toHaveProperty('holdUnregistered');
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: HOLD_LEVEL }]);
   await put({ holdUnregistered: true });
   await put({ reports: true });
   expect(await get()).toMatchObject({ holdUnregistered: true, reports: true });
+  for (const query of ['', '?hold=true'])
+    expect(await (await node.manage('GET', `/v1/networks${query}`)).json()).toMatchObject({
+      networks: [{ holdUnregistered: true }],
+    });
   await put({ holdUnregistered: false });
   expect(await get()).toMatchObject({ reports: false });
   expect(await get()).not.toHaveProperty('holdUnregistered');

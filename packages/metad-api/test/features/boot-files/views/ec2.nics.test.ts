@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import { MACS_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { GUEST_ADDRESS_HEADER, NIC_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { addGateway } from '../../../support/test-gateway.ts';
@@ -10,7 +10,10 @@ const NICS = 'meta-data/network/interfaces/macs';
 
 async function nodeWith(host: object = {}) {
   const node = new TestNode({ xff: true });
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: MACS_LEVEL }, writeOf([addGateway('default')])]);
+  node.replica.applyAll([
+    { type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL },
+    writeOf([addGateway('default')]),
+  ]);
   await node.write('PUT', '/v1/hosts/web', { macs: [SECOND, MAC], cloudInit: { 'user-data': '' }, ...host });
   const ask = (path: string, used: string, headers = {}) =>
     node.metadata(`/latest/${path}`, { client: MAC, headers: { [GUEST_ADDRESS_HEADER]: used, ...headers } });

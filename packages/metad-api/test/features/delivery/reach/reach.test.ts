@@ -1,4 +1,4 @@
-import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import type { WritePreview } from '../../../../src/client/dry-runs.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
@@ -241,7 +241,7 @@ test('the lists of gains are bounded', async () => {
 });
 
 test('a sender that may not read hosts and rules learns none of this', async () => {
-  const admin = ManagePort.open(MAX_FEATURE_LEVEL);
+  const admin = ManagePort.open();
   await admin.must('PUT /v1/hosts/a', { addresses: ['10.0.0.1@red'], mapping: { all: '/none' } });
   const hook = await admin.withScopes({ addresses: ['red'] });
   const release = { do: [{ delete: '/v1/hosts/a/addresses/10.0.0.1@red' }] };

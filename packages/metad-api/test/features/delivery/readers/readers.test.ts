@@ -1,9 +1,8 @@
-import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import type { Reader } from '../../../../src/client/delivery.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
-import { TestNode } from '../../../support/test-node.ts';
 
 async function shop(): Promise<ObservedNode> {
   const node = new ObservedNode();
@@ -97,7 +96,7 @@ test('a preview counts whom a write reaches, if it is asked to', async () => {
 });
 
 test('all three routes, and the reach, need the right to read hosts and rules', async () => {
-  const admin = ManagePort.open(MAX_FEATURE_LEVEL);
+  const admin = ManagePort.open();
   const { version } = await admin.must('PUT /v1/data/team/a', '1');
   const targets = ['/v1/readers/team', '/v1/requests', `/v1/rollout/${version}`];
   const statusesOf = async (scopes: object) => {
@@ -136,17 +135,6 @@ test('other routes still ignore the new parameters', async () => {
   expect((await new ObservedNode().manage('GET', '/v1/rule?host=a&state=b&active=c&unknown=d')).status).toBe(
     200,
   );
-});
-
-test('below feature level 3 only requests are listed', async () => {
-  const node = new TestNode();
-  const version = await node.allow('10.1.0.1', '/');
-  await node.metadata('/a');
-  expect((await node.manage('GET', '/v1/readers')).status).toBe(409);
-  expect((await node.manage('GET', `/v1/rollout/${version}`)).status).toBe(409);
-  expect(JSON.parse(await (await node.manage('GET', '/v1/requests')).text()).requests).toMatchObject([
-    { address: '10.1.0.1', reason: 'there is nothing at /a' },
-  ]);
 });
 
 test('a host without an address is a reader, also of its boot files, and page by page', async () => {

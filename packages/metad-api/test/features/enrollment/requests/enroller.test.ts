@@ -1,5 +1,4 @@
 import { writeOf } from '@metad/kv-store';
-import { ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../../../test/wait-for.ts';
 import { UNREGISTERED_HEADER } from '../../../../src/core/http/headers.ts';
@@ -16,7 +15,7 @@ import {
   uuidOf,
   vmOf,
 } from '../../../support/enrolling-cluster.ts';
-import { GatewayCluster, LEARNER, type RelayedAnswer } from '../../../support/gateway-cluster.ts';
+import { type GatewayCluster, LEARNER, type RelayedAnswer } from '../../../support/gateway-cluster.ts';
 
 const EC2_TOKEN = { method: 'PUT', headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' } };
 
@@ -268,19 +267,4 @@ test("a network's profiles must exist, and one of a tenant gets a warning", asyn
   await cluster.write('PUT', '/v1/profiles/shop', { tenant: 'shop' });
   expect(await set({ enrollChoices: ['web'] })).not.toContain('tenant');
   expect(await set({ enrollChoices: ['shop'] })).toMatch(/^200 .*any new VM in .*red.* of the tenant .*shop/);
-});
-
-test('below its feature level, enrollment can only be off', async () => {
-  const cluster = new GatewayCluster(ENROLLMENT_LEVEL - 1);
-  const refusals = [
-    ...[{ enroll: ['base'] }, { enrollChoices: ['base'] }, { enrollLimit: 5 }].map((settings) =>
-      cluster.manage('PUT', '/v1/networks/red', settings),
-    ),
-    cluster.manage('GET', '/v1/orphans'),
-  ];
-  for (const response of await Promise.all(refusals))
-    expect(`${response.status} ${await response.text()}`).toMatch(/^409 .*enrollment.*level 7/);
-  const off = { enroll: [], enrollChoices: [], enrollLimit: null };
-  expect((await cluster.manage('PUT', '/v1/networks/red', off)).status).toBe(200);
-  expect(JSON.stringify(cluster.replica.commands)).not.toContain('enroll');
 });

@@ -5,7 +5,6 @@ import { storedGatewayKey } from '../../../../src/features/records/gateway-keys.
 import { QUERY_HEADER } from '../../../../src/features/records/gateway-protocol.ts';
 import { AssigningCluster, MAC } from '../../../support/assigning-cluster.ts';
 import { LEARNER, NODES, TICK_MS } from '../../../support/gateway-cluster.ts';
-import { newGatewayKey } from '../../../support/gateway-node.ts';
 import { guideVm } from '../../../support/test-gateway.ts';
 import { askManage, JSON_TYPE, settle } from '../../../support/test-node.ts';
 
@@ -21,16 +20,6 @@ async function withRed() {
   await cluster.assign({ add: [RED] });
   return { cluster, hv };
 }
-
-test('below feature level 8 nothing is assigned, and a gateway can still be removed', async () => {
-  const cluster = new AssigningCluster(7);
-  await cluster.addKey('hv');
-  expect(await cluster.assign({ prefer: ['https://a:1'] })).toMatchObject(saying(409, 'feature level 8'));
-  const body = { networks: [], managedBridges: ['br'], publicKey: newGatewayKey().publicKey };
-  expect(await (await cluster.manage('PUT', '/v1/gateways/hv', body)).text()).toContain('feature level 8');
-  expect((await cluster.manage('DELETE', '/v1/gateways/hv')).status).toBe(200);
-  expect(cluster.replica.writes.flatMap(({ preconditions }) => preconditions)).toEqual([]);
-});
 
 test('a bad request says what is wrong, and like a repeated one it makes no version', async () => {
   const { cluster } = await withRed();

@@ -58,24 +58,21 @@ test('giving a VLAN back to its first network warns that its taps stay held', as
   expect((await cluster.assign({ add: [RED], force: true })).warnings).toContain(UNSERVED);
 });
 
-test.each([
-  ['this release', { waiting: ['any text'], lost: [BLUE] }],
-  ['release 0.8.0', { waiting: ['the cluster lacks blue on br:20', 'the cluster adds red on br:20'] }],
-])(
-  'after a restore, health and accept name the VLAN and both tenants, with a gateway of %s',
-  async (_, facts) => {
-    const vms = [guideVm(`${MAC}@blue`, { segment: 'br:20@5' })];
-    const { cluster } = await withRed({ vms, assignment: { cluster: 'old', revision: 5, ...facts } });
-    expect((await cluster.show('hv')).problems).toContainEqual({
-      kind: 'restore',
-      message: moving('blue', 'red'),
-    });
-    expect(JSON.stringify((await cluster.show('hv')).problems)).toContain('the cluster does not assign');
-    const repeated = await cluster.assign({ add: [BLUE], force: true, dryRun: true });
-    expect(repeated.warnings).toEqual([moving('red', 'blue')]);
-    expect((await cluster.assign({ accept: true })).warnings).toEqual([moving('blue', 'red'), UNSERVED]);
-  },
-);
+test('after a restore, health and accept name the VLAN and both tenants', async () => {
+  const vms = [guideVm(`${MAC}@blue`, { segment: 'br:20@5' })];
+  const { cluster } = await withRed({
+    vms,
+    assignment: { cluster: 'old', revision: 5, waiting: ['any text'], lost: [BLUE] },
+  });
+  expect((await cluster.show('hv')).problems).toContainEqual({
+    kind: 'restore',
+    message: moving('blue', 'red'),
+  });
+  expect(JSON.stringify((await cluster.show('hv')).problems)).toContain('the cluster does not assign');
+  const repeated = await cluster.assign({ add: [BLUE], force: true, dryRun: true });
+  expect(repeated.warnings).toEqual([moving('red', 'blue')]);
+  expect((await cluster.assign({ accept: true })).warnings).toEqual([moving('blue', 'red'), UNSERVED]);
+});
 
 test('a new key warns of each VLAN that it drops or moves, even if the network is assigned elsewhere', async () => {
   const cluster = new AssigningCluster();

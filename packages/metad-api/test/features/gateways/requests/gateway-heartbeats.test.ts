@@ -8,7 +8,7 @@ const HEARTBEATS = { ':method': 'POST', [QUERY_HEADER]: 'heartbeats' };
 
 async function listen() {
   const about = { version: 7, reloads: 0 };
-  const cluster = new GatewayCluster(undefined, { describeNode: () => ({ ...about }) });
+  const cluster = new GatewayCluster({ describeNode: () => ({ ...about }) });
   const hypervisor = cluster.start(await cluster.addKey('hv'), { nodes: [] });
   const stream = cluster.send(hypervisor, 1, HEARTBEATS, null);
   const newLines = async (seconds = 0) => {

@@ -2,7 +2,6 @@ import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { GatewayListBody } from '../../../../src/client/managed-gateways.ts';
 import { GatewayNode, newGatewayKey } from '../../../support/gateway-node.ts';
-import { TestNode } from '../../../support/test-node.ts';
 
 const keysOf = async (node: GatewayNode, name: string): Promise<string[]> =>
   (await node.get<GatewayListBody>('/v1/gateways')).gateways.flatMap((one) =>
@@ -87,12 +86,4 @@ test.each([
   const text = await response.text();
   expect([response.status, text]).toEqual([400, expect.stringContaining(reason)]);
   expect(text).not.toContain('PRIVATE');
-});
-
-test('gateways need feature level 6', async () => {
-  const node = new TestNode();
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: 5 }]);
-  const response = await node.manage('PUT', '/v1/gateways/hv1', bodyOf(newGatewayKey()));
-  expect([response.status, await response.text()]).toEqual([409, expect.stringContaining('feature level 6')]);
-  expect(node.replica.writes).toEqual([]);
 });

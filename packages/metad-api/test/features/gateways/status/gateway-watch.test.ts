@@ -200,8 +200,8 @@ test.for([{ restarted: [] }, { restarted: NODES }])(
 );
 
 describe('a silent gateway', () => {
-  async function stopped(level?: number) {
-    const cluster = new GatewayCluster(level);
+  async function stopped() {
+    const cluster = new GatewayCluster();
     const hv = cluster.start(await cluster.addKey('hv'), { report: WITH_VM });
     await cluster.addKey('spare');
     await cluster.pass(TICK_MS);
@@ -314,18 +314,6 @@ describe('a silent gateway', () => {
       'revoked',
       'note',
     ]);
-  });
-
-  test("is found below feature level 7 too, but can't be marked", async () => {
-    const { cluster } = await stopped(6);
-    await expectEverywhere(cluster, { hv: 'silent silent', spare: 'unknown' });
-    const refusal = await cluster.manage('PUT', '/v1/gateway-status/hv', { off: true });
-    expect([refusal.status, await refusal.text()]).toEqual([409, expect.stringContaining('feature level 7')]);
-    expect(cluster.replica.writes).toHaveLength(2);
-    // As a member of release 0.6.0, which may hear the gateway.
-    cluster.cutOff.add(2);
-    expect(await cluster.verdicts()).toEqual({ hv: 'unknown', spare: 'unknown' });
-    expect((await cluster.list()).unresponsive[0]?.reason).toContain('its release is too old');
   });
 });
 

@@ -1,4 +1,3 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/effort.ts';
@@ -68,7 +67,7 @@ async function expectConditionsToMatchRead(port: ManagePort, tree: string, path:
 test.for(seeds(isLong ? 30 : 2).flatMap((seed) => ['data', 'mapping'].map((tree) => ({ tree, seed }))))(
   'mirrors and conditions agree with reads of $tree (seed $seed)',
   async ({ tree, seed }) => {
-    const port = ManagePort.open(MAX_FEATURE_LEVEL);
+    const port = ManagePort.open();
     const base = `/v1/${tree}${TOP}`;
     await port.must(`PUT ${base}/a`, '/0');
     const startMirrors = () => ['/', `${TOP}/a`].map((root) => ({ root, states: mirror(port, tree, root) }));

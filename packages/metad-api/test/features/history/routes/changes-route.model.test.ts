@@ -1,4 +1,3 @@
-import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/effort.ts';
@@ -20,7 +19,7 @@ const STEP = fc.record({
 });
 
 class Model {
-  readonly admin = ManagePort.open(PROFILES_LEVEL);
+  readonly admin = ManagePort.open();
   readonly states = new Map<number, Record<string, string | null>>();
   /** The version of the last erase of each path. */
   readonly erasedAt = new Map<string, number>();

@@ -1,5 +1,4 @@
 import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
-import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../../test/wait-for.ts';
 import type { ChangePage } from '../../../../src/client/documents.ts';
@@ -9,7 +8,7 @@ import { settle, TestNode } from '../../../support/test-node.ts';
 const LIST_ANEW = { code: 410, details: { remedy: 'listAnew' } };
 
 async function open() {
-  const admin = ManagePort.open(PROFILES_LEVEL);
+  const admin = ManagePort.open();
   const red = await admin.withScopes({ read: ['/red'] }, 'red');
   const { node } = admin;
   const put = async (path: string, value: unknown) =>

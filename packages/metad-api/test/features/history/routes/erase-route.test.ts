@@ -89,10 +89,8 @@ test("an erase of a host still keeps an undo from giving its address's mapping b
   await refused(409, /was removed/, 'POST /v1/undo', { version, overwrite: true, expose: true });
 });
 
-test('an erase needs feature level 3, the scope admin and an absolute path', async () => {
-  const { raise, refused, as } = hostNode({ level: 2 });
-  await refused(409, /an erase needs feature level 3/, ERASE, { path: '/a' });
-  raise(3);
+test('an erase needs the scope admin and an absolute path', async () => {
+  const { refused, as } = hostNode();
   for (const body of [{}, { path: '' }, { path: 'a' }, { path: `/${'a'.repeat(3000)}` }])
     await refused(400, /path/, ERASE, body);
   const writer = await as({ read: true, write: true, rules: true });

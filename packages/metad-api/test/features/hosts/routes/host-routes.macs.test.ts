@@ -1,11 +1,10 @@
-import { MACS_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, test } from 'vitest';
 import { hostNode } from '../../../support/host-calls.ts';
 
 const [IP, OTHER_IP] = ['10.0.0.1@lan', '10.0.0.2@lan'];
 const [MAC, OTHER_MAC] = ['52:54:00:00:00:1a@lan', '52:54:00:00:00:1b'];
 
-const macNode = () => hostNode({ level: MACS_LEVEL });
+const macNode = () => hostNode();
 
 describe('a host with a MAC address', () => {
   test('needs no IP address, and shows its data to that client alone', async () => {
@@ -55,20 +54,6 @@ describe('a host with a MAC address', () => {
     await refused(400, /occurs twice/, 'PUT /v1/hosts/web', { macs: [MAC, '52540000001a@lan'] });
     await must('PUT /v1/hosts/web', { macs: [MAC] });
     await refused(409, /belongs to the host "web"/, 'PUT /v1/hosts/db', { macs: [MAC] });
-  });
-
-  test('is refused below its feature level, where an empty list says nothing', async () => {
-    const { must, refused } = hostNode({ level: MACS_LEVEL - 1 });
-    await must('PUT /v1/hosts/web', { addresses: [IP], macs: [] });
-    const writes = [
-      ['PATCH /v1/hosts/web', { macs: [MAC] }],
-      [`PUT /v1/hosts/web/addresses/${MAC}`],
-      [`PUT /v1/mapping/${MAC}`, { a: '/a' }],
-      ['PUT /v1/rule', { [MAC]: [] }],
-      ['PUT /v1/sessions', { clients: { [MAC]: 'required' } }],
-      ['POST /v1/batch-preview', { do: [{ put: '/v1/hosts/db', value: { macs: [MAC] } }] }],
-    ] as const;
-    for (const [line, body] of writes) await refused(409, /MAC addresses need feature level 6/, line, body);
   });
 });
 

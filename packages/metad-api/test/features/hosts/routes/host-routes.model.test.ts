@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { writeOf } from '@metad/kv-store';
-import { allAddressesOf, isMacClient, PROFILES_LEVEL } from '@metad/kv-store/internal';
+import { allAddressesOf, isMacClient } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/effort.ts';
@@ -180,7 +180,7 @@ const SEEDS = seeds(isLong ? 10 : 1);
 
 test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
   const property = fc.asyncProperty(steps, async (all) => {
-    const port = ManagePort.open(PROFILES_LEVEL);
+    const port = ManagePort.open();
     const followers = await followAll(port);
     let before = await readState(port);
     /** By version. */

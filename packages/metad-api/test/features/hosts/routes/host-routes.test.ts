@@ -228,7 +228,7 @@ describe('an undo', () => {
     await must('DELETE /v1/hosts/web');
     await must('PUT /v1/hosts/db', { addresses: [A] });
     await must('PUT /v1/hosts/last', { addresses: [A], takeOver: true });
-    for (const version of [1, 2, 3, 4, 5])
+    for (const version of [1, 2, 3, 4])
       await refused(409, /belongs to the host "last"/, 'POST /v1/undo', { version, ...FORCED });
   });
 
@@ -269,8 +269,8 @@ describe('mappings of release 0.2.0', () => {
       [C]: { all: '/' },
     });
     await must('PUT /v1/sessions', { clients: { [A]: 'required', [B]: 'required' } });
-    await refused(409, /feature level/, 'GET /v1/hosts');
-    raise(3);
+    await refused(503, /not been converted/, 'GET /v1/hosts');
+    raise(9);
     expect((await get('/v1/hosts?instance_id=web')).hosts).toMatchObject([
       { addresses: [A, B], differs: { [B]: {} } },
     ]);
