@@ -104,7 +104,12 @@ export class Admissions {
       );
       const { membership } = state.membership();
       if (outcome.type !== 'done') return outcome;
-      return invitedNodes(membership).has(learner) ? takeOut() : { ...outcome, membership };
+      if (!invitedNodes(membership).has(learner)) return { ...outcome, membership };
+      const removal = await takeOut();
+      // A refusal would promise that the call has had no effect.
+      if (removal.type !== 'refused') return removal;
+      const message = `the removal of node ${learner} was interrupted: the learner is still a member, but it cannot rejoin without a valid invitation; repeat the removal`;
+      return { type: 'unknown', message };
     });
   }
 
