@@ -104,7 +104,7 @@ test("after a repair, each tenant's guest gets its own right value by ETag, long
       nic: nicOf(tenant),
       text: expect.not.stringContaining('secret'),
     });
-    await waitUntil(() => stream.response.complete, 'the end of the stream');
+    await waitUntil(() => stream.response.readableEnded, 'the end of the stream');
     expect(stream.data()).toEqual([null]);
 
     const right = { status: 200, text: RIGHT[tenant], nic: nicOf(tenant), host: tenant };

@@ -1,11 +1,11 @@
 import { createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import https from 'node:https';
+import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
+import { PassThrough, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { connect as connectTls } from 'node:tls';
 import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode } from '../../packages/cluster-api/src/common/certificates/issue.ts';
 import { signCertificate } from '../../packages/cluster-api/src/common/certificates/sign.ts';
@@ -51,20 +51,26 @@ export interface Relayed {
   readonly headers: IncomingHttpHeaders;
 }
 
+/** A response whose body is still arriving. The body fails if the node resets the stream or closes the connection. */
+export type OpenResponse = Readable & {
+  readonly statusCode?: number | undefined;
+  readonly headers: IncomingHttpHeaders;
+};
+
+const ignore = (): void => undefined;
+
 export class TestGateway {
   /** What a node sees of the gateway in a handshake. */
   readonly certificate: string;
-  readonly #agent: https.Agent;
+  readonly #key: string | null;
+  /** The connection for new requests, by port. */
+  readonly #sessions = new Map<number, ClientHttp2Session>();
+  readonly #sockets = new Set<Readable>();
 
   /** Without a key, it shows no certificate. */
   constructor(certificate: string, key: string | null) {
     this.certificate = certificate;
-    this.#agent = new https.Agent({
-      keepAlive: true,
-      ALPNProtocols: ['metad-gateway/1'],
-      ca: authority.certificate.toString(),
-      ...(key !== null && { cert: certificate, key }),
-    });
+    this.#key = key;
   }
 
   /** Uses the key in a file of `metadctl gateway add`. */
@@ -83,24 +89,55 @@ export class TestGateway {
     return new TestGateway((await signCertificate(key, expired, stranger)).toString(), pemOf(key));
   }
 
-  /** Resolves when the head of the answer has arrived. */
-  async open(
+  /** Resolves when the head of the response has arrived. */
+  open(
     port: number,
-    { nic, path = '/', method, headers, body }: GuestRequest,
-  ): Promise<IncomingMessage> {
-    const all = { ...(nic !== undefined && { 'X-Metad-Gateway-Nic': nic }), ...headers };
-    const request = https.request({
-      host: '127.0.0.1',
-      port,
-      path,
-      method,
-      headers: all,
-      agent: this.#agent,
+    { nic, path = '/', method = 'GET', headers, body }: GuestRequest,
+  ): Promise<OpenResponse> {
+    const session = this.#sessionAt(port);
+    const stream = session.request({
+      ':method': method,
+      ':path': path,
+      ...(nic !== undefined && { 'X-Metad-Gateway-Nic': nic }),
+      ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }),
+      ...headers,
     });
-    // The end of a stream is an error of its request too.
-    request.on('error', () => undefined).end(body);
-    const [response] = await once(request, 'response');
-    return response;
+    if (!stream.writableEnded) stream.end(body);
+    return new Promise((resolve, reject) => {
+      const received = new PassThrough().on('error', ignore).on('close', () => stream.destroy());
+      const fail = (error: Error): void => {
+        reject(error);
+        received.destroy(error);
+      };
+      stream.on('error', fail).on('close', () => {
+        if (!received.writableEnded) fail(new Error('the stream was closed before the end of its response'));
+      });
+      stream.on('response', (head) => {
+        // Node.js also ends a stream that is reset, or whose connection is lost.
+        stream.on('end', () => {
+          if (!stream.rstCode) received.end();
+        });
+        stream.pipe(received, { end: false });
+        // The node closes the connection of a key that it refuses.
+        if (head[':status'] === 401 && head['x-metad-gateway-nic'] === undefined) session.close();
+        resolve(Object.assign(received, { statusCode: head[':status'], headers: head }));
+      });
+    });
+  }
+
+  #sessionAt(port: number): ClientHttp2Session {
+    const open = this.#sessions.get(port);
+    if (open !== undefined && !open.closed && !open.destroyed) return open;
+    const socket = connectTls(port, '127.0.0.1', {
+      ALPNProtocols: ['metad-gateway/2'],
+      ca: authority.certificate.toString(),
+      ...(this.#key !== null && { cert: this.certificate, key: this.#key }),
+    });
+    this.#sockets.add(socket);
+    socket.on('close', () => this.#sockets.delete(socket));
+    const session = connect(`https://127.0.0.1:${port}`, { createConnection: () => socket });
+    this.#sessions.set(port, session.on('error', ignore));
+    return session;
   }
 
   async ask(port: number, request: GuestRequest): Promise<Relayed> {
@@ -127,6 +164,7 @@ export class TestGateway {
 
   /** Closes its connections. Later requests open new ones. */
   hangUp(): void {
-    this.#agent.destroy();
+    this.#sessions.clear();
+    for (const socket of this.#sockets) socket.destroy();
   }
 }

@@ -4,7 +4,7 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { macOf } from '../harness/guest-fleet.ts';
 import type { Node } from '../harness/node-set.ts';
-import type { TestGateway } from '../harness/test-gateway.ts';
+import type { OpenResponse, TestGateway } from '../harness/test-gateway.ts';
 
 const BOOT_FILES = ['/nocloud/meta-data', '/nocloud/user-data'];
 const ACCEPT_JSON = { Accept: 'application/json' };
@@ -12,7 +12,7 @@ const ACCEPT_JSON = { Accept: 'application/json' };
 type Headers = Readonly<Record<string, string>>;
 type Ports = Node['ports'];
 
-async function bodyOf(pending: Promise<IncomingMessage>, ...statuses: number[]): Promise<string> {
+async function bodyOf(pending: Promise<OpenResponse>, ...statuses: number[]): Promise<string> {
   const response = await pending;
   const body = await text(response);
   if (!statuses.includes(response.statusCode ?? 0)) throw new Error(`status ${response.statusCode}: ${body}`);
@@ -56,7 +56,7 @@ export class Churn implements Disposable {
     const [address, nic] = [`10.${n >> 16}.${(n >> 8) & 255}.${n & 255}`, `${macOf(n)}@lan`];
     const isNic = n % 2 === 0;
     const { manage, metadata } = this.#portsOf(n);
-    const get = (path: string, headers: Headers = ACCEPT_JSON): Promise<IncomingMessage> =>
+    const get = (path: string, headers: Headers = ACCEPT_JSON): Promise<OpenResponse> =>
       isNic
         ? this.#gateway.open(manage, { nic, path, headers })
         : this.#open(metadata, path, { ...headers, 'X-Forwarded-For': address });

@@ -24,7 +24,6 @@ export {
   EXPECTED_NETWORK,
   NETWORK_NAME,
 } from './core/http/client-name.ts';
-export { gatewayKeyOf } from './core/http/connection-key.ts';
 export { readExpiry } from './core/http/expiry.ts';
 export { isAddressRange } from './core/http/ip-address.ts';
 export { NodeExchange, resetConnection } from './core/http/node-http.ts';
@@ -75,7 +74,6 @@ export {
   EXPECTED_GATEWAY,
   GATEWAY_NAME,
   GATEWAY_PROTOCOL,
-  MULTIPLEXED_PROTOCOL,
   QUERY_HEADER,
   UUID,
 } from './features/records/gateway-protocol.ts';

@@ -52,7 +52,6 @@ const untilKnown = (gateway: TestGateway, node: number) =>
 beforeAll(async () => {
   await cluster.add(VOTER, ...tls.flags, '--max_waiters_per_address', '2');
   await cluster.form(1);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 6, 'feature level 6');
   const invitation = await metadctlOk('member', 'invite', '-o', 'value', ...cluster.endpoints(VOTER));
   await cluster.addInvited(LEARNER, invitation.trim(), ...tls.flags);
   await cluster.start(LEARNER);
@@ -149,14 +148,50 @@ test("a gateway gets neither another network, nor its own address's data, nor th
   expect(await hv1.ask(port(), write)).toMatchObject({ status: 405, nic: RED });
 });
 
-test('an unknown key, or none, gets one 401 and loses its connection', async () => {
+test('an unknown key, or none, gets 401 and loses its connection', async () => {
   for (const unknown of [await TestGateway.withKey(), new TestGateway('', null)])
     expect(await unknown.ask(port(), { nic: RED, path: `${SECRET}?wait=true` })).toMatchObject({
       status: 401,
       nic: undefined,
-      headers: { connection: 'close' },
     });
+  const socket = connectTls(port(), '127.0.0.1', {
+    ALPNProtocols: ['metad-gateway/2'],
+    ca: readFileSync(tls.ca),
+  });
+  await new Promise((closed) =>
+    socket
+      .on('error', () => undefined)
+      .resume()
+      .on('close', closed),
+  );
   expect((await ctl('requests', '--unknown')).output).toMatch(/via 127\.0\.0\.1 .* 401 .*unknown or revoked/);
+});
+
+test('a gateway that is too old is told to upgrade, and the log says so at a limited rate', async () => {
+  const step = 'the gateway is too old for this node; upgrade the gateway to 0.10.0 or later';
+  const options = { ALPNProtocols: ['metad-gateway/1'], ca: readFileSync(tls.ca) };
+  for (let attempt = 0; attempt < 15; attempt += 1) {
+    const socket = connectTls(port(), '127.0.0.1', options);
+    socket.write(`GET ${SECRET} HTTP/1.1\r\nHost: x\r\nX-Metad-Gateway-Nic: ${RED}\r\n\r\n`);
+    expect((await text(socket)).split('\r\n')).toMatchObject([
+      'HTTP/1.1 403 Forbidden',
+      'Connection: close',
+      `Content-Length: ${step.length}`,
+      '',
+      step,
+    ]);
+  }
+  // The node also closes a connection on which no request arrives.
+  expect(await text(connectTls(port(), '127.0.0.1', options))).toBe('');
+  expect(cluster.process(VOTER).log.split(`refused a gateway: ${step}`).length - 1).toBe(10);
+});
+
+test('a gateway that offers both protocols gets HTTP/2', async () => {
+  const options = { ALPNProtocols: ['metad-gateway/2', 'metad-gateway/1'], ca: readFileSync(tls.ca) };
+  const socket = connectTls(port(), '127.0.0.1', options);
+  await once(socket, 'secureConnect');
+  expect(socket.alpnProtocol).toBe('metad-gateway/2');
+  socket.destroy();
 });
 
 test('whoever records a whole conversation of a gateway gets nothing by repeating it', async () => {
@@ -167,8 +202,9 @@ test('whoever records a whole conversation of a gateway gets nothing by repeatin
   });
   const [tapPort = 0] = await cluster.ports(1);
   await tap.listen(tapPort);
-  const request = { nic: RED, path: '/self/node/once', headers: { Connection: 'close' } };
+  const request = { nic: RED, path: '/self/node/once' };
   expect(await hv1.ask(tapPort, request)).toMatchObject({ status: 404, nic: RED });
+  hv1.hangUp();
   tap.stopListening();
   const replay = connect(port(), '127.0.0.1').on('error', () => undefined);
   await new Promise((closed) => replay.end(Buffer.concat(recorded)).resume().on('close', closed));
@@ -192,8 +228,9 @@ test('a ClientHello in several packets is recognised', async () => {
   });
   const [splitterPort = 0] = await cluster.ports(1);
   await splitter.listen(splitterPort);
-  const request = { nic: RED, path: SECRET, headers: { Connection: 'close' } };
+  const request = { nic: RED, path: SECRET };
   expect(await hv1.ask(splitterPort, request)).toMatchObject({ text: 'red' });
+  hv1.hangUp();
   splitter.stopListening();
 });
 
@@ -257,7 +294,7 @@ test('250 guests wait through one gateway at once, each within its own limit, an
   const waits = [first, ...nics].map(wait);
   await untilWaiting(251);
   expect(await wait(first)).toMatchObject({ status: 429, nic: first });
-  expect(await metric('metad_http_connections{port="metadata"}')).toBeGreaterThan(250);
+  expect(await metric('metad_http_connections{port="metadata"}')).toBeGreaterThan(0);
   expect(await metric('metad_http_connections{port="manage"}')).toBeLessThan(20);
   await cluster.manage(VOTER, 'PUT', '/v1/data/crowd', { color: 'new' });
   expect((await Promise.all(waits)).map(({ text, nic }) => [text, nic])).toEqual(
@@ -303,7 +340,7 @@ test('revoking an old key ends its open requests on every node without an answer
 
 test('a new certificate of the manage port serves gateways too', async () => {
   const serial = async (): Promise<string | undefined> => {
-    const options = { ALPNProtocols: ['metad-gateway/1'], ca: readFileSync(tls.ca) };
+    const options = { ALPNProtocols: ['metad-gateway/2'], ca: readFileSync(tls.ca) };
     const socket = connectTls(port(), '127.0.0.1', options);
     await once(socket, 'secureConnect');
     const found = socket.getPeerX509Certificate()?.serialNumber;
@@ -333,7 +370,7 @@ test('a node that stops answers the long polls of gateways, and a stale one tell
   // An idle connection, and one that never completes its handshake, must not keep the node running.
   await hv1.probe(port());
   const silent = connect(port(), '127.0.0.1').on('error', () => undefined);
-  silent.write(Buffer.from('\x16\x03\x01\x00\x14\x01\x00\x10\x00\x0fmetad-gateway/1', 'latin1'));
+  silent.write(Buffer.from('\x16\x03\x01\x00\x14\x01\x00\x10\x00\x0fmetad-gateway/2', 'latin1'));
   const version = (await manage().networks.get('red')).version;
   await waitUntil(async () => (await cluster.version(LEARNER)) >= version, 'the learner to know the limit');
   expect(await cluster.stop(VOTER)).toMatchObject({ code: 0 });

@@ -1,11 +1,16 @@
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
-import { fingerprintOf, GATEWAY_PROTOCOL, MULTIPLEXED_PROTOCOL } from '@metad/metad-api/internal';
+import { fingerprintOf, GATEWAY_PROTOCOL } from '@metad/metad-api/internal';
 import type { Certificate } from '../config/tls.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 
+/**
+ * A gateway that offers only this ALPN protocol is too old. It still gets a handshake, so that it can be told why it is
+ * refused. After a failed handshake, it would advise its operator to upgrade the node.
+ */
+const REFUSED_PROTOCOL = 'metad-gateway/1';
 /** The ALPN protocols of gateways, in order of preference. */
-const PROTOCOLS = [MULTIPLEXED_PROTOCOL, GATEWAY_PROTOCOL];
+const PROTOCOLS = [GATEWAY_PROTOCOL, REFUSED_PROTOCOL];
 /** The protocols as they are encoded in a ClientHello: the length, followed by the name. */
 const OFFERS = PROTOCOLS.map((name) => Buffer.from(String.fromCharCode(name.length) + name));
 
@@ -18,6 +23,8 @@ export interface GatewayReceiver {
    * certificate.
    */
   take(socket: Socket, secure: TLSSocket, fingerprint: string): void;
+  /** Called instead of `take` if the gateway is too old. Such a gateway sends HTTP/1.1 requests. */
+  refuseOld(secure: TLSSocket): void;
 }
 
 /**
@@ -82,6 +89,10 @@ export class GatewayHandshakes {
     this.#pending.delete(client);
     if (socket === undefined || !PROTOCOLS.includes(secure.alpnProtocol || '')) {
       secure.destroy();
+      return;
+    }
+    if (secure.alpnProtocol === REFUSED_PROTOCOL) {
+      this.#receiver.refuseOld(secure);
       return;
     }
     const publicKey = secure.getPeerX509Certificate()?.publicKey;

@@ -1,10 +1,8 @@
 // What a gateway and a node say to each other: see integrations/gateway/PROTOCOL.md.
 // The other side is integrations/gateway/relay.
 
-/** The ALPN protocol with which a connection to the manage port requests the metadata API, over HTTP/1.1. */
-export const GATEWAY_PROTOCOL = 'metad-gateway/1';
-/** The same over HTTP/2. Gateways offer both, and release 0.6.0 knows only the first. */
-export const MULTIPLEXED_PROTOCOL = 'metad-gateway/2';
+/** The ALPN protocol with which a connection to the manage port requests the metadata API, over HTTP/2. */
+export const GATEWAY_PROTOCOL = 'metad-gateway/2';
 
 /** The guest's NIC, as `MAC@NETWORK`. A response repeats it, and a gateway relays no response without it. */
 export const NIC_HEADER = 'x-metad-gateway-nic';
@@ -42,7 +40,7 @@ export const HOST_HEADER = 'x-metad-gateway-host';
 export const SINCE_HEADER = 'x-metad-gateway-since';
 /** In a response: why the VM is not enrolled, percent-encoded. */
 export const REASON_HEADER = 'x-metad-gateway-reason';
-/** In a response over HTTP/2: the node is about to stop. Over HTTP/1.1, `Connection: close` says that. */
+/** In a response: the node is about to stop. */
 export const DRAINING_HEADER = 'x-metad-gateway-draining';
 
 export const GATEWAY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;

@@ -24,6 +24,10 @@ export class ClientMistakes {
       this.#logger.warn({ address }, `cannot identify the client of a request from ${address}: ${reason}`);
   }
 
+  noteRefusedGateway(address: string, reason: string): void {
+    if (this.#limit.allows('refused gateway')) this.#logger.warn({ address }, `refused a gateway: ${reason}`);
+  }
+
   /**
    * Logs a `wait` parameter that is neither true nor false. Such a request returns immediately instead of becoming a
    * long poll, so the client probably repeats it in a tight loop.

@@ -1,5 +1,4 @@
 import type { MetadApps } from '@metad/metad-api';
-import { MULTIPLEXED_PROTOCOL } from '@metad/metad-api/internal';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import type { Connections } from './connections.ts';
 import { refuseSession, serveSession } from './gateway-sessions.ts';
@@ -8,13 +7,20 @@ import { inTurns } from './stream-turns.ts';
 
 export interface HandOver {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
-  readonly metadataPort: Pick<ServerPort, 'isAccepting' | 'isDraining' | 'adopt' | 'adoptSession' | 'serve'>;
+  readonly metadataPort: Pick<ServerPort, 'isAccepting' | 'isDraining' | 'adopt' | 'adoptSession'>;
   readonly serveStream: MetadApps['serveStream'];
   /** Returns null until the node serves, and if the state can't be read. */
   readonly admit: (
     ...connection: Parameters<MetadApps['admitGateway']>
   ) => ReturnType<MetadApps['admitGateway']> | null;
+  readonly onTooOld: (address: string, reason: string) => void;
 }
+
+const TOO_OLD = 'the gateway is too old for this node; upgrade the gateway to 0.10.0 or later';
+/** A gateway shows the text of a 403 as the reason why the node is refusing it. */
+const TOO_OLD_RESPONSE = `HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: ${TOO_OLD.length}\r\n\r\n${TOO_OLD}`;
+/** The time that such a gateway has to send a request and read that response. */
+const TOO_OLD_TIMEOUT_MS = 2000;
 
 /**
  * Moves the connections of gateways from the manage port to the metadata port. Gateways dial the manage port because it
@@ -27,6 +33,7 @@ export function handOverGateways({
   metadataPort,
   admit,
   serveStream,
+  onTooOld,
 }: HandOver): GatewayReceiver {
   const { metadata, manage } = connections;
   const serveInTurns = inTurns(serveStream);
@@ -46,16 +53,17 @@ export function handOverGateways({
       }
       metadata.release(socket);
       metadata.addAs(secure, account.type === 'ok' ? account.value : account.problem);
-      if (secure.alpnProtocol !== MULTIPLEXED_PROTOCOL) {
-        secure.allowHalfOpen = true;
-        metadataPort.serve(secure);
-        return;
-      }
       metadata.keepOpen(secure);
       const problem = metadata.refusalOf(secure);
       metadataPort.adoptSession(
         problem === null ? serveSession(secure, metadataPort, serveInTurns) : refuseSession(secure, problem),
       );
+    },
+    refuseOld(secure) {
+      onTooOld(secure.remoteAddress ?? 'an unknown address', TOO_OLD);
+      const close = (): void => void secure.destroy();
+      setTimeout(close, TOO_OLD_TIMEOUT_MS).unref();
+      secure.on('error', close).once('data', () => secure.end(TOO_OLD_RESPONSE));
     },
   };
 }

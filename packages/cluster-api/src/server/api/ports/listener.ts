@@ -66,14 +66,12 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
     if (!isAccepted) declined.add(request);
     return isAccepted;
   });
-  // Save the HTTP server's own listener before `SecureConnections` removes it.
-  const [serve] = server.listeners('connection');
   const secure = secureConnections(server, options);
   if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket, options.network));
   server.on('connection', () => {
     acceptedCount += 1;
   });
-  const port = new ServerPort(server, { ...options, secure, serve: (socket) => serve?.call(server, socket) });
+  const port = new ServerPort(server, { ...options, secure });
   const take = requestListener(port, options, declined);
   server.on('request', (request, response) => {
     if (maybeRefuseHostless(request, response, options.onMalformed)) return;

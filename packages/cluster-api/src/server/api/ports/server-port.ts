@@ -36,8 +36,6 @@ export class ServerPort {
   readonly #host: string | null;
   readonly #connections: Connections;
   readonly #secure: SecureConnections | null;
-  /** Begins to read the requests of a connection. */
-  readonly serve: (socket: Socket) => void;
   /** The open connections that another port has accepted for this one. */
   readonly #adopted = new Set<Socket>();
   readonly #sessions = new Set<Http2Session>();
@@ -55,7 +53,6 @@ export class ServerPort {
       readonly connections: Connections;
       /** null: this port has no TLS. */
       readonly secure: SecureConnections | null;
-      readonly serve: (socket: Socket) => void;
     },
   ) {
     this.server = server;
@@ -64,7 +61,6 @@ export class ServerPort {
     this.#number = options.address.port;
     this.#connections = options.connections;
     this.#secure = options.secure;
-    this.serve = options.serve;
   }
 
   /** The port number. With 0 in the setting, the system chooses one when the port opens. */

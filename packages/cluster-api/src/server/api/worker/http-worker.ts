@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
 import { createMetadApps, findServingProblem, type MetadApps } from '@metad/metad-api';
-import { type BudgetAccounts, budgetAccountAt, gatewayKeyOf } from '@metad/metad-api/internal';
+import { type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
 import { saveCompiledCode } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { cacheSizes } from '../../config/cache-sizes.ts';
@@ -115,7 +115,7 @@ async function run(data: WorkerData): Promise<void> {
   process.on('uncaughtException', handleException);
   process.on('unhandledRejection', handleException);
   try {
-    post({ type: 'listening', ports: await openAll(config, ports, () => service) });
+    post({ type: 'listening', ports: await openAll(config, { ports, logger }, () => service) });
   } catch (error) {
     post({ type: 'notListening', message: reasonOf(error) });
   }
@@ -131,7 +131,11 @@ function faultOf(error: unknown, stateFile: string | undefined): ToConsensus {
     : { type: 'fault', message };
 }
 
-async function openAll(config: NodeConfig, ports: Ports, service: () => Service | null): Promise<HttpPorts> {
+async function openAll(
+  config: NodeConfig,
+  { ports, logger }: ServiceOptions,
+  service: () => Service | null,
+): Promise<HttpPorts> {
   const open = async (
     kind: keyof HttpPorts,
     options: Omit<PortOptions, 'limits' | 'connections'>,
@@ -151,7 +155,6 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
       service()?.noteMalformed({
         peerAddress: socket.remoteAddress,
         network,
-        gatewayKey: gatewayKeyOf(socket),
         ...refusal,
       });
   const metadata = await open('metadata', {
@@ -171,6 +174,7 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
       onMalformed: onMalformedIn(network),
     });
   }
+  const mistakes = new ClientMistakes(logger);
   const manage = await open('manage', {
     setting: 'listen_manage',
     address: config.listenManage,
@@ -179,6 +183,7 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
       metadataPort: metadata,
       admit: (socket, fingerprint) => service()?.admitGateway(socket, fingerprint) ?? null,
       serveStream: (request) => service()?.serveStream(request),
+      onTooOld: (address, reason) => mistakes.noteRefusedGateway(address, reason),
     }),
     handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
   });

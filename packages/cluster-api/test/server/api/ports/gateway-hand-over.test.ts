@@ -12,12 +12,12 @@ function openPorts() {
     isDraining: false,
     adopt: vi.fn(),
     adoptSession: vi.fn(),
-    serve: vi.fn(),
   };
   const receiver = handOverGateways({
     connections,
     metadataPort,
     serveStream: vi.fn(),
+    onTooOld: vi.fn(),
     admit: (_, key) =>
       key === 'known'
         ? { type: 'ok', value: { name: 'gateway hv1', rank: 'proxy' } }
@@ -60,5 +60,5 @@ test('while the metadata port refuses connections, so it is for gateways', () =>
   const begun = begin();
   metadataPort.isAccepting = false;
   expect([begin().destroyed, finish(begun, 'known').destroyed]).toEqual([true, true]);
-  expect(metadataPort.serve).not.toHaveBeenCalled();
+  expect(metadataPort.adoptSession).not.toHaveBeenCalled();
 });
