@@ -9,7 +9,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 // Anyone who reaches the cluster port may claim to be a peer. False claims are refused with a reason. Invalid
 // data after a valid claim closes the connection. No node stops, no data changes, and the leader stays.
 
-const PROTOCOL = 'metad-peer/2';
+const PROTOCOL = 'metad-peer/5';
 
 const cluster = useCluster();
 let before: ClusterState;
@@ -50,7 +50,15 @@ const dial = (id: number, headers: Readonly<Record<string, string>>, ...rest: (s
 /** The headers with which a node identifies itself. It tells them to anyone who asks. */
 async function identityOf(id: number): Promise<Record<string, string>> {
   const reply = await dial(id, { 'X-Metad-Identify': '1' });
-  const names = ['X-Metad-Node', 'X-Metad-Instance', 'X-Metad-Run', 'X-Metad-Cluster', 'X-Metad-Membership'];
+  const names = [
+    'X-Metad-Node',
+    'X-Metad-Instance',
+    'X-Metad-Run',
+    'X-Metad-Cluster',
+    'X-Metad-Membership',
+    'X-Metad-Known-Level',
+    'X-Metad-Allowed-Level',
+  ];
   const values = names.map((name) => new RegExp(`^${name}: (.*)\r$`, 'im').exec(reply)?.[1] ?? '');
   expect(
     values.every((value) => value !== ''),

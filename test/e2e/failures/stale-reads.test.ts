@@ -55,7 +55,7 @@ test('every port marks or refuses local reads while the node is stale, and no ET
   await expectStale();
   const stale = await envelope(current.headers.etag);
   expect(json(stale)).toMatchObject({ stale: true });
-  // Gateways of all releases read the version from this form.
+  // Gateways read the version from this form.
   expect(stale.headers.etag).toBe(`"0${versionOf(stale)}.json"`);
   expect(await envelope(stale.headers.etag)).toMatchObject({
     status: 304,

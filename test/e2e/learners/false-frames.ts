@@ -151,6 +151,14 @@ export function otherFramesOf(
     canLead: true,
     priority: 100,
     isRateLimited: false,
+    condition: {
+      hasFullDisk: false,
+      hasBrokenDisk: false,
+      isDamaged: false,
+      isLocked: false,
+      missed: [],
+      faultTolerance: null,
+    },
   };
   const marks = Array.from({ length: scene.logEnd }, (_, at) => ({
     index: logIndex(at + 1),

@@ -34,6 +34,8 @@ export interface ConnectionHandlers {
   closed(connection: Connection): void;
 }
 
+/** The `sentAt` of a ping that only shows that the sender is alive, and gets no pong. */
+const KEEP_ALIVE = Number.MAX_SAFE_INTEGER;
 /** A connection is closed after this many pings without any frame from the peer. */
 const MAX_SILENT_PINGS = 2;
 
@@ -142,7 +144,7 @@ export class Connection implements SnapshotChannel {
   ping(): void {
     this.#silentPings += 1;
     if (this.#silentPings > MAX_SILENT_PINGS) this.destroy('the peer is silent');
-    else this.write({ type: 'ping', sentAt: null });
+    else this.write({ type: 'ping', sentAt: KEEP_ALIVE });
   }
 
   /** The network breaks the connection. */
@@ -203,7 +205,7 @@ export class Connection implements SnapshotChannel {
   }
 
   #handleLinkFrame(frame: PeerFrame, handlers: ConnectionHandlers): void {
-    if (frame.type === 'ping' && frame.sentAt !== null) {
+    if (frame.type === 'ping' && frame.sentAt !== KEEP_ALIVE) {
       const speed = handlers.speed.report();
       this.write({ type: 'pong', sentAt: frame.sentAt, time: 0, ...(speed && { speed }) });
     } else if (frame.type === 'pong') handlers.speed.pong(this.peer.node, frame.sentAt, frame.speed);

@@ -146,6 +146,7 @@ function drawAnyProfile(random: Random): NodeProfile {
     snapshots: {
       ...DEFAULT_SNAPSHOT_LIMITS,
       chunkBytes: oneOf(64, 256, 4096),
+      compresses: false,
       maxTransfers: oneOf(1, 2),
       slowMs: 500,
       stallMs: 2000,

@@ -127,7 +127,7 @@ export class NodeCluster {
       transport: { snapshotChannel: (to) => this.#channel(id, to) },
       settings: this.#options.settings ?? LONG_LOG,
       maxStateBytes: this.#options.maxStateBytes ?? 0,
-      limits: { retryMs: 20, maxRetryMs: 20, ...this.#options.limits },
+      limits: { retryMs: 20, maxRetryMs: 20, compresses: false, ...this.#options.limits },
       tickMs: 20,
       logger,
       metrics,

@@ -12,11 +12,7 @@ class Wire {
   readonly gone = new AbortController();
   readonly ends: ReadonlyMap<NodeId, SnapshotChannel>;
 
-  constructor(
-    nodes: readonly [NodeId, NodeId],
-    send: (frame: SnapshotFrame, way: Way, wire: Wire) => void,
-    hasFragments: boolean,
-  ) {
+  constructor(nodes: readonly [NodeId, NodeId], send: (frame: SnapshotFrame, way: Way, wire: Wire) => void) {
     const [one, other] = nodes;
     const end = (self: NodeId, peer: NodeId): SnapshotChannel => ({
       peer: {
@@ -27,7 +23,6 @@ class Wire {
         membership: ZERO_LOG_ID,
         levels: { known: 1, allowed: 1 },
       },
-      hasFragments,
       closed: this.gone.signal,
       send: (frame) => send(frame, { from: self, to: peer }, this),
       quiet: () => Promise.resolve(),
@@ -47,8 +42,6 @@ class Wire {
 export class SnapshotNetwork {
   /** All received frames, in order. */
   readonly log: { readonly way: Way; readonly frame: SnapshotFrame }[] = [];
-  /** Applies to new connections. */
-  hasFragments = false;
   readonly #wires = new Map<string, Wire>();
   readonly #deliver: (frame: SnapshotFrame, to: NodeId, channel: SnapshotChannel) => void;
   readonly #tamper: (frame: SnapshotFrame, way: Way) => SnapshotFrame | null;
@@ -64,8 +57,7 @@ export class SnapshotNetwork {
   channel(from: NodeId, to: NodeId): SnapshotChannel | null {
     const name = `${from} ${to}`;
     const known = this.#wires.get(name);
-    const wire =
-      known?.gone.signal.aborted === false ? known : new Wire([from, to], this.#send, this.hasFragments);
+    const wire = known?.gone.signal.aborted === false ? known : new Wire([from, to], this.#send);
     this.#wires.set(name, wire);
     return wire.ends.get(from) ?? null;
   }

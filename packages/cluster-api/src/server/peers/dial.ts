@@ -12,7 +12,7 @@ import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
 import { printable, readRefusal, TOKEN_ADVICE } from './handshake/handshake.ts';
 import { dialledProof, type LinkProof } from './handshake/link-proof.ts';
 import { type PeerIdentity, type RefusedPeer, readIdentity } from './handshake/peer-identity.ts';
-import { chooseProtocol, type ProtocolRange } from './wire/protocol.ts';
+import { chooseProtocol, explainOldOffer, type ProtocolRange } from './wire/protocol.ts';
 
 export type DialOutcome =
   /** The connection is open. `head` holds the first bytes that followed the response. The caller owns the socket. */
@@ -106,7 +106,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
       const proof = dialledProof(socket, connection.way, options.token);
       finish(readUpgrade({ response, socket, head, proof }, options.protocols, isProvenBy));
     });
-    request.on('response', (response) => readAnswer(response, isProvenBy, finish));
+    request.on('response', (response) => readAnswer(response, options.protocols, isProvenBy, finish));
   };
   const { headers, token, ways = [null] } = options;
   open(ways, (first) => {
@@ -119,7 +119,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
       Upgrade: headers.Upgrade ?? '',
       [CHALLENGE]: ASK,
     });
-    readChallenge(request, finish, (challenge) => {
+    readChallenge(request, options.protocols, finish, (challenge) => {
       // This needs a new connection: the server closes the first one after its response.
       open([first.way], (second) => {
         const signed = new SignedRequest(token, challenge, headers, second.binding);
@@ -136,6 +136,7 @@ type ProofCheck = (headers: IncomingHttpHeaders) => boolean;
 
 function readChallenge(
   request: ClientRequest,
+  offered: ProtocolRange,
   finish: (outcome: DialOutcome) => void,
   proceed: (challenge: string) => void,
 ): void {
@@ -146,7 +147,7 @@ function readChallenge(
   request.on('response', (response) => {
     const challenge = response.headers[CHALLENGE];
     if (typeof challenge === 'string') proceed(challenge);
-    else readAnswer(response, () => false, finish);
+    else readAnswer(response, offered, () => false, finish);
   });
 }
 
@@ -180,6 +181,7 @@ function readUpgrade(
 /** Reads a response other than 101: an identity, or a refusal with its reason as text. */
 function readAnswer(
   response: IncomingMessage,
+  offered: ProtocolRange,
   isProvenBy: ProofCheck,
   finish: (outcome: DialOutcome) => void,
 ): void {
@@ -187,6 +189,12 @@ function readAnswer(
   const peer = status === 200 ? readIdentity(response.headers) : null;
   if (peer) {
     finish(isProvenBy(response.headers) ? { type: 'identified', peer } : UNPROVEN);
+    return;
+  }
+  // The text of an older release cannot name the upgrade step.
+  const tooOld = status === 426 ? explainOldOffer(response.headers.upgrade, offered) : null;
+  if (tooOld !== null) {
+    finish({ type: 'refused', reason: tooOld, without: null });
     return;
   }
   // Trust the cause of a refusal only from a node that has proved the cluster token.

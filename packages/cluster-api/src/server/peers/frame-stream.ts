@@ -4,7 +4,6 @@ import { BulkQueue } from './bulk-queue.ts';
 import type { PeerLimits } from './limits.ts';
 import { isBulk } from './pacing.ts';
 import { decodeFrame, encodeFrame, encodeFrameParts, FrameParser, type PeerFrame } from './wire/frame.ts';
-import { FRAGMENTS_PROTOCOL } from './wire/protocol.ts';
 
 /** Larger than the high-water mark of any stream, so that a socket with more queued data emits 'drain'. */
 const QUIET_BYTES = 128 * 1024;
@@ -12,7 +11,6 @@ const CONFIRMATION = encodeFrame({ type: 'fragmentReceived' });
 
 export interface FrameStreamOptions {
   readonly socket: Duplex;
-  readonly protocol: number;
   readonly limits: PeerLimits;
   /** Called while bulk data fills the link in either direction. */
   readonly onBacklog: () => void;
@@ -20,35 +18,30 @@ export interface FrameStreamOptions {
 
 /**
  * Writes and reads the frames of one link. Bulk frames go through a `BulkQueue`, so the other frames may overtake them.
- * With a peer whose protocol has no fragments, all frames are written directly.
  */
 export class FrameStream {
   readonly #options: FrameStreamOptions;
-  readonly #bulk: BulkQueue | null;
+  readonly #bulk: BulkQueue;
   readonly #parser: FrameParser;
   /** Reassembles the frames that arrive in fragments. */
   readonly #fragmentParser: FrameParser;
   readonly #awaitingQuiet: (() => void)[] = [];
 
   constructor(options: FrameStreamOptions) {
-    const { socket, protocol, limits, onBacklog } = options;
+    const { socket, limits, onBacklog } = options;
     this.#options = options;
     const maxReceivedBytes = limits.maxReceivedFrameBytes ?? limits.maxFrameBytes;
     this.#parser = new FrameParser(maxReceivedBytes);
     this.#fragmentParser = new FrameParser(maxReceivedBytes);
-    this.#bulk =
-      protocol < FRAGMENTS_PROTOCOL
-        ? null
-        : new BulkQueue({
-            now: () => performance.now(),
-            maxFrameBytes: limits.maxFrameBytes,
-            write: (bytes) => socket.write(bytes),
-            writeFragment: (bytes, isBacklogged) => {
-              for (const part of encodeFrameParts({ type: 'fragment', isBacklogged, bytes }))
-                socket.write(part);
-              if (isBacklogged) onBacklog();
-            },
-          });
+    this.#bulk = new BulkQueue({
+      now: () => performance.now(),
+      maxFrameBytes: limits.maxFrameBytes,
+      write: (bytes) => socket.write(bytes),
+      writeFragment: (bytes, isBacklogged) => {
+        for (const part of encodeFrameParts({ type: 'fragment', isBacklogged, bytes })) socket.write(part);
+        if (isBacklogged) onBacklog();
+      },
+    });
     socket.on('drain', () => this.#resolveIfQuiet());
     socket.on('close', () => this.#resolveIfQuiet());
   }
@@ -59,14 +52,14 @@ export class FrameStream {
   }
 
   get queuedBytes(): number {
-    return this.#options.socket.writableLength + (this.#bulk?.waitingBytes ?? 0);
+    return this.#options.socket.writableLength + this.#bulk.waitingBytes;
   }
 
   /** `parts` is the encoded frame. */
   write(frame: PeerFrame, parts: readonly Uint8Array[] = encodeFrameParts(frame)): void {
     const { socket } = this.#options;
     socket.cork();
-    if (this.#bulk !== null && isBulk(frame)) this.#bulk.push(parts);
+    if (isBulk(frame)) this.#bulk.push(parts);
     else for (const part of parts) socket.write(part);
     socket.uncork();
   }
@@ -100,7 +93,7 @@ export class FrameStream {
   /** Closes the socket after all queued frames. */
   end(): void {
     const { socket } = this.#options;
-    if (socket.writable) this.#bulk?.flush();
+    if (socket.writable) this.#bulk.flush();
     socket.end();
   }
 
@@ -119,8 +112,8 @@ export class FrameStream {
 
   #takeConfirmation(): void {
     if (!this.#options.socket.writable) return;
-    const wasSent = this.#bulk?.confirm();
-    if (wasSent !== true) throw new WireError('received a confirmation of a fragment that was never sent');
+    if (!this.#bulk.confirm())
+      throw new WireError('received a confirmation of a fragment that was never sent');
   }
 
   #resolveIfQuiet(): void {

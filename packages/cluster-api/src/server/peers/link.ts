@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { COMPARISON_LEVEL, HOSTS_LEVEL, PEER_QUERY_LEVEL, WireError } from '@metad/kv-store/internal';
+import { WireError } from '@metad/kv-store/internal';
 import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
@@ -13,11 +13,8 @@ import { batchesOf } from './pacing.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
-import { FIRST_PROTOCOL } from './wire/first-protocol.ts';
 import { type DigestMark, encodeFrame, FRAME_HEADER_BYTES, type PeerFrame } from './wire/frame.ts';
-import { frameForProtocol } from './wire/older-protocols.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
-import { FRAGMENTS_PROTOCOL, RENEWAL_PROTOCOL } from './wire/protocol.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
@@ -41,8 +38,6 @@ export interface LinkOptions {
   readonly direction: LinkDirection;
   readonly self: NodeId;
   readonly peer: PeerIdentity;
-  /** The peer protocol on which both ends have agreed. */
-  readonly protocol: number;
   readonly proof: LinkProof;
   readonly limits: PeerLimits;
   readonly handlers: LinkHandlers;
@@ -93,7 +88,6 @@ export class PeerLink {
     this.snapshots = {
       peer: options.peer,
       closed: this.#closeSignal.signal,
-      hasFragments: options.protocol >= FRAGMENTS_PROTOCOL,
       send: (frame) => this.#sendSnapshotFrame(frame),
       quiet: () => this.#frames.quiet(),
       destroy: (reason) => this.destroy(reason),
@@ -136,8 +130,7 @@ export class PeerLink {
   }
 
   sendComparison(frame: ComparisonFrame): void {
-    if (frame.type === 'renew' && this.#options.protocol < RENEWAL_PROTOCOL) return;
-    if (this.peer.levels.known >= COMPARISON_LEVEL) this.#sendOrDrop({ type: 'comparison', frame });
+    this.#sendOrDrop({ type: 'comparison', frame });
   }
 
   sendWritableBytes(bytes: number): void {
@@ -151,11 +144,7 @@ export class PeerLink {
       return refused({ type: 'noLink', message: this.#closeReason ?? 'the link is closing' });
     if (this.#calls.size >= maxCallsPerLink) return refused({ type: 'overloaded' });
     const { id, outcome } = this.#calls.expect(timeoutMs);
-    const frame = this.#translate({ type: 'call', id, call });
-    if (frame === null) {
-      this.#calls.settle(id, { type: 'refused', error: { type: 'conflict', message: NOT_UPGRADED } });
-      return outcome;
-    }
+    const frame: PeerFrame = { type: 'call', id, call };
     const bytes = encodeFrame(frame);
     if (bytes.length - FRAME_HEADER_BYTES > maxFrameBytes) {
       const maxBytes = maxFrameBytes - CALL_OVERHEAD_BYTES;
@@ -169,12 +158,12 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Asks the peer to sign an identity token (a JWT for a guest). Releases before `HOSTS_LEVEL` are not asked. */
+  /** Asks the peer to sign an identity token (a JWT for a guest). */
   signToken(request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
     const hasCapacity =
       this.#tokenCalls.size < this.#options.limits.maxCallsPerLink &&
       this.#hasCapacity({ type: 'tokenCall', id: 0, request });
-    if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
+    if (!this.#canSend() || !hasCapacity)
       return Promise.resolve(
         signingUnavailable(`node ${this.peer.node} is not available to sign an identity token`),
       );
@@ -190,10 +179,8 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Sends a peer query (wire/peer-query-call.ts). A release that does not know such frames gets none. */
+  /** Sends a peer query (wire/peer-query-call.ts). */
   queryPeer(question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
-    if (this.peer.levels.known < PEER_QUERY_LEVEL)
-      return Promise.resolve(unresponsive('its release has no request log'));
     const { id, outcome } = this.#peerQueries.expect(timeoutMs);
     this.#sendOrDrop({ type: 'peerQueryCall', id, question });
     return outcome;
@@ -282,29 +269,17 @@ export class PeerLink {
     return queued === 0 || queued + bytes <= this.#options.limits.maxQueuedBytes;
   }
 
-  /** Returns the frame in the protocol of this link, or null if the peer does not know such frames. */
-  #translate(frame: PeerFrame): PeerFrame | null {
-    return frameForProtocol(frame, this.#options.protocol);
-  }
-
   /** Sends a frame that may be lost. */
   #sendOrDrop(frame: PeerFrame): void {
-    const translated = this.#translate(frame);
-    if (translated && this.#canSend() && this.#hasCapacity(translated)) this.#frames.write(translated);
+    if (this.#canSend() && this.#hasCapacity(frame)) this.#frames.write(frame);
   }
 
   ping(): void {
-    const now = Math.floor(performance.now());
-    this.#sendOrDrop({ type: 'ping', sentAt: now });
-    // A peer of release 0.1.0 (`FIRST_PROTOCOL`) sends no time, so this node's clock stands in for it. A leader needs
-    // the clocks of most voters for the cluster's time, and would otherwise accept no write.
-    if (this.#options.protocol === FIRST_PROTOCOL)
-      this.#options.handlers.clock({ time: Date.now(), askedAt: now, answeredAt: now }, this.peer);
+    this.#sendOrDrop({ type: 'ping', sentAt: Math.floor(performance.now()) });
   }
 
   #pong(sentAt: number): void {
-    const { protocol, handlers } = this.#options;
-    const speed = protocol >= FRAGMENTS_PROTOCOL ? handlers.speed?.report() : undefined;
+    const speed = this.#options.handlers.speed?.report();
     this.#sendOrDrop({ type: 'pong', sentAt, time: Date.now(), ...(speed && { speed }) });
   }
 
@@ -422,7 +397,7 @@ export class PeerLink {
         this.#options.handlers.disk(frame.writableBytes, this.peer);
         return;
       case 'ping':
-        if (frame.sentAt !== null) this.#pong(frame.sentAt);
+        this.#pong(frame.sentAt);
         return;
       case 'pong':
         this.#options.handlers.speed?.pong(this.peer.node, frame.sentAt, frame.speed);
@@ -439,11 +414,11 @@ export class PeerLink {
    * sends calls and never reads the responses loses its connection.
    */
   async #answer(id: number, call: Call): Promise<void> {
-    const frame = this.#translate({ type: 'answer', id, outcome: await this.#outcomeOf(id, call) });
-    if (frame === null || !this.#canSend()) return;
+    const outcome = await this.#outcomeOf(id, call);
+    if (!this.#canSend()) return;
     if (this.#socket.writableLength >= 2 * this.#options.limits.maxQueuedBytes)
       this.destroy('the peer does not read the answers to its calls');
-    else this.#frames.write(frame);
+    else this.#frames.write({ type: 'answer', id, outcome });
   }
 
   /** Answers a token call. The response may be dropped: the peer then asks another voter. */
@@ -484,8 +459,6 @@ export class PeerLink {
 const CALL_OVERHEAD_BYTES = 64;
 
 const REPLACED = 'a newer connection has replaced it';
-const NOT_UPGRADED =
-  'the leader runs release 0.1.0, which does not support this request: upgrade all nodes first';
 
 function messagesOf(frame: PeerFrame): readonly Message[] {
   if (frame.type === 'messages') return frame.messages;

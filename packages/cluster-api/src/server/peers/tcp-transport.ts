@@ -381,7 +381,6 @@ class Transport extends LinkRouting implements TcpTransport {
     const link = new PeerLink({
       socket: connection.socket,
       proof: connection.proof,
-      protocol,
       direction,
       self: this.#handlers.identity().node,
       peer: identity,

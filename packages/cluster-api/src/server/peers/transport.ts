@@ -113,8 +113,6 @@ export interface SnapshotChannel {
   readonly peer: PeerIdentity;
   /** Aborted when the connection is closed. The last frames may be lost. */
   readonly closed: AbortSignal;
-  /** Whether heartbeats overtake chunks on this connection, and the peer accepts compressed chunks. */
-  readonly hasFragments?: boolean;
   /** Does nothing if the connection is closing. */
   send(frame: SnapshotFrame): void;
   /**

@@ -14,7 +14,7 @@ const opened: PeerEvent = {
   node: nodeId(2),
   direction: 'dialled',
   remote: 'x:1',
-  protocol: 2,
+  protocol: 5,
 };
 
 function told(...events: PeerEvent[]): unknown[] {

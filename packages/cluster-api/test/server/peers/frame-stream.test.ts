@@ -20,7 +20,7 @@ function chunkOf(size: number, id = 1): PeerFrame {
   };
 }
 
-function endOf(protocol = 4, limits = {}) {
+function endOf(limits = {}) {
   const written: Buffer[] = [];
   const socket = new Duplex({
     write(chunk, _encoding, done) {
@@ -30,7 +30,6 @@ function endOf(protocol = 4, limits = {}) {
   });
   const options = {
     socket,
-    protocol,
     limits: { ...DEFAULT_PEER_LIMITS, ...limits },
     onBacklog: () => undefined,
   };
@@ -72,17 +71,10 @@ test('a heartbeat overtakes bulk data, and only bulk frames are limited by the w
   expect(deliver(sender).map(({ type }) => type)).toEqual(['messages', 'snapshot']);
 });
 
-test('a peer with protocol 3 gets whole frames', () => {
-  const sender = endOf(3);
-  const frames = [chunkOf(1_000_000), HEARTBEAT];
-  for (const frame of frames) sender.stream.write(frame);
-  expect(sender.take().equals(bytesOf(frames))).toBe(true);
-});
-
 test('fragments do not get around the limit of a frame', () => {
   const sender = endOf();
   sender.stream.write(chunkOf(300_000));
-  expect(() => deliver(sender, endOf(4, { maxReceivedFrameBytes: 256 * 1024 }))).toThrow('over the limit');
+  expect(() => deliver(sender, endOf({ maxReceivedFrameBytes: 256 * 1024 }))).toThrow('over the limit');
 });
 
 test('a confirmation without a fragment is rejected', () => {

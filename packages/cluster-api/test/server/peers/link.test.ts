@@ -8,7 +8,6 @@ import { INVITED_LINK_PROOF } from '../../../src/server/peers/invited/learner-ha
 import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../../src/server/peers/link.ts';
 import { unresponsive } from '../../../src/server/peers/wire/peer-query-call.ts';
-import { PEER_PROTOCOL_VERSION } from '../../../src/server/peers/wire/protocol.ts';
 import { DONE, TestPeer, until } from '../../support/peer-harness.ts';
 
 const LONG_MS = 3_600_000;
@@ -35,7 +34,6 @@ function linkedEnds(gate: () => Promise<void>) {
       direction: at === 0 ? 'dialled' : 'accepted',
       self: nodeId(1 + at),
       peer: { node: nodeId(2 - at), instance: '', run: '', cluster: '', membership: ZERO_LOG_ID, levels },
-      protocol: PEER_PROTOCOL_VERSION,
       proof: INVITED_LINK_PROOF,
       limits: DEFAULT_PEER_LIMITS,
       handlers,

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect } from 'node:net';
 import { logIndex, type Message, nodeId, term } from '@metad/raft-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
@@ -117,10 +117,12 @@ test('frames are read if they arrive with the Upgrade, or byte by byte', async (
     'GET / HTTP/1.1',
     'Host: x',
     'Connection: Upgrade',
-    'Upgrade: metad-peer/2',
+    'Upgrade: metad-peer/5',
     'X-Metad-Node: 2',
     'X-Metad-Instance: i',
     'X-Metad-Run: r',
+    'X-Metad-Known-Level: 9',
+    'X-Metad-Allowed-Level: 9',
     'X-Metad-To: 1',
   ];
   const frame = encodeFrame({ type: 'messages', messages: [heartbeat(2, 1)] });
@@ -139,15 +141,15 @@ describe('a client that is not a peer', () => {
         peer,
         `GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n${more}\r\n`,
       );
-    expect(await upgrade('metad-peer/2')).toMatch(/^HTTP\/1.1 401 Unauthorized\r\n/);
-    expect(await upgrade('metad-peer/2', 'Authorization: Bearer secret-token\r\n')).toMatch(
+    expect(await upgrade('metad-peer/5')).toMatch(/^HTTP\/1.1 401 Unauthorized\r\n/);
+    expect(await upgrade('metad-peer/5', 'Authorization: Bearer secret-token\r\n')).toMatch(
       /^HTTP\/1.1 401 /,
     );
-    expect(await upgrade('metad-peer/2', 'X-Metad-Challenge: ask\r\n')).toMatch(
+    expect(await upgrade('metad-peer/5', 'X-Metad-Challenge: ask\r\n')).toMatch(
       /^HTTP\/1.1 401 Unauthorized\r\n(.*\r\n)*x-metad-challenge: /,
     );
     expect(await upgrade('websocket')).toMatch(
-      /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/5, metad-peer\/4, metad-peer\/3, metad-peer\/2/,
+      /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/5\r\n/,
     );
     expect(await upgrade('metad-peer/999')).toMatch(
       /upgrade the older one, through an intermediate release if necessary\n$/,
@@ -174,7 +176,7 @@ describe('a client that is not a peer', () => {
     const peer = await TestPeer.start({ node: 1 });
     for (let i = 0; i < 20; i += 1) {
       const socket = connect(peer.port, '127.0.0.1');
-      socket.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: metad-peer/2\r\n\r\n');
+      socket.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: metad-peer/5\r\n\r\n');
       socket.resetAndDestroy();
     }
     await expectServing(peer);
@@ -245,45 +247,6 @@ test('the queue for a peer that confirms no fragments is bounded: more messages 
   expect(acceptedBytes).toBeLessThanOrEqual(maxQueuedBytes + 4096);
   await until(() => expect(peer.unreachable).toContain(nodeId(2)));
   slow.destroy();
-});
-
-// Protocol 3 has no fragments, so its messages wait in the socket.
-test('the queue for a peer that does not read is bounded: more messages are dropped and reported', async () => {
-  const maxQueuedBytes = 200_000;
-  const peer = await TestPeer.start({
-    node: 1,
-    limits: { maxQueuedBytes },
-    protocols: { oldest: 3, newest: 3 },
-  });
-  let socket: Socket | null = null;
-  // The last one: the first only asks for a challenge.
-  peer.server.on('connection', (connected) => {
-    socket = connected;
-  });
-  const slow = await upgradeRaw(peer, 2);
-  slow.pause();
-  const queued = (): number => socket?.writableLength ?? 0;
-  let mostQueued = 0;
-  await until(() => {
-    peer.transport.send([append(1, 2)]);
-    mostQueued = Math.max(mostQueued, queued());
-    expect(peer.eventsOf('messagesDropped').length).toBeGreaterThan(10);
-  });
-  expect(mostQueued).toBeLessThanOrEqual(maxQueuedBytes);
-  expect(mostQueued).toBeGreaterThan(0);
-  expect(peer.eventsOf('messagesDropped')[0]).toEqual({
-    type: 'messagesDropped',
-    node: 2,
-    count: 1,
-    reason: 'queueFull',
-  });
-  await until(() => expect(peer.unreachable).toContain(nodeId(2)));
-  // When the peer reads again, it receives new messages.
-  slow.resume();
-  await until(() => expect(queued()).toBe(0));
-  const dropped = peer.eventsOf('messagesDropped').length;
-  peer.transport.send([append(1, 2)]);
-  expect(peer.eventsOf('messagesDropped')).toHaveLength(dropped);
 });
 
 test('a peer that sends calls and reads no answers loses its connection', async () => {

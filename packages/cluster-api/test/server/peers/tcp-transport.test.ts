@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { logIndex, nodeId } from '@metad/raft-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { ProtocolRange } from '../../../src/server/peers/wire/protocol.ts';
+import { type ProtocolRange, SUPPORTED_PROTOCOLS } from '../../../src/server/peers/wire/protocol.ts';
 import { heartbeat, membershipAt, rounds, TestPeer, until, upgradeRaw } from '../../support/peer-harness.ts';
 
 test('three nodes that know each other exchange messages, in order', async () => {
@@ -467,7 +467,8 @@ describe('identify', () => {
     const one = await TestPeer.start({ node: 1 });
     const impostor = createServer().on('upgrade', (_, socket: Socket) => {
       const identity = 'x-metad-node: 2\r\nx-metad-instance: made-up\r\nx-metad-run: r\r\n';
-      socket.end(`HTTP/1.1 200 OK\r\n${identity}Content-Length: 0\r\n\r\n`);
+      const levels = 'x-metad-known-level: 9\r\nx-metad-allowed-level: 9\r\n';
+      socket.end(`HTTP/1.1 200 OK\r\n${identity}${levels}Content-Length: 0\r\n\r\n`);
     });
     impostor.listen(0, '127.0.0.1');
     await once(impostor, 'listening');
@@ -514,23 +515,22 @@ describe('the protocol of a link', () => {
     expect(await dialler.transport.identify(answerer.addr, 1000)).toMatchObject({ type: 'identified' });
   });
 
-  test('does not exist if the ranges differ: both ends name what they support', async () => {
-    const { dialler, answerer } = await between({ oldest: 2, newest: 2 }, { oldest: 3, newest: 4 });
-    const reason =
-      /supports metad-peer\/4, metad-peer\/3, but the peer offers metad-peer\/2: .*upgrade the older one/;
-    for (const [peer, direction] of [
-      [dialler, 'dialled'],
-      [answerer, 'accepted'],
-    ] as const) {
-      await until(() => expect(peer.eventsOf('linkRefused')).not.toEqual([]));
-      expect(peer.eventsOf('linkRefused')[0]).toMatchObject({
-        direction,
-        reason: expect.stringMatching(reason),
-      });
-      expect(peer.eventsOf('linkOpened')).toEqual([]);
-    }
-    const outcome = await dialler.transport.identify(answerer.addr, 1000);
-    expect(outcome).toMatchObject({ type: 'failed', reason: expect.stringMatching(reason) });
+  test.for([
+    ['dials', { oldest: 2, newest: 4 }, SUPPORTED_PROTOCOLS],
+    ['is dialled', SUPPORTED_PROTOCOLS, { oldest: 2, newest: 4 }],
+  ] as const)('does not exist if a node that is too old %s', async ([, one, two]) => {
+    const { dialler, answerer } = await between(one, two);
+    const reason = expect.stringMatching(
+      /up to metad-peer\/4 .*: upgrade it to 0\.10\.0 first, or stop all nodes and start them with release/,
+    );
+    await until(() => expect(dialler.eventsOf('linkRefused')).not.toEqual([]));
+    expect(dialler.eventsOf('linkRefused')[0]).toMatchObject({ direction: 'dialled', reason });
+    expect(answerer.eventsOf('linkRefused')[0]).toMatchObject({
+      direction: 'accepted',
+      reason: two === SUPPORTED_PROTOCOLS ? reason : expect.stringContaining('upgrade the older one'),
+    });
+    for (const peer of [dialler, answerer]) expect(peer.eventsOf('linkOpened')).toEqual([]);
+    expect(await dialler.transport.identify(answerer.addr, 1000)).toMatchObject({ type: 'failed', reason });
   });
 });
 

@@ -3,7 +3,6 @@ import type { Silence } from '@metad/metad-api/client';
 import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { Node } from '../../node/consensus/node.ts';
-import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
 import { HeadersTimeoutError, readStart, sendRequest } from '../../peers/client-request.ts';
@@ -11,6 +10,7 @@ import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts'
 import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
 import { printable, TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
+import { isReleaseTooOld, UPGRADE_STEP } from '../../peers/wire/protocol.ts';
 import { readLearnerStatus } from './learner-status.ts';
 import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
@@ -26,23 +26,19 @@ const DOWN: ReadonlySet<unknown> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EHOST
 /** Has the reason, from `servingOf`, for which a damaged node refuses a request. */
 export const SERVING_HEADER = 'X-Metad-Serving';
 
-const REPAIRING: Silence = { cause: 'failed', detail: 'its state is damaged', damage: 'repairing' };
-const QUARANTINED: Silence = { cause: 'failed', detail: 'it is in quarantine', damage: 'quarantined' };
 /**
  * The reasons for which a damaged member refuses to give its status. Its credentials are in the damaged state, so it
- * accepts only the cluster token. Members up to release 0.9.0 send only a message.
+ * accepts only the cluster token.
  */
 const REFUSALS = new Map<unknown, Silence>([
-  ['damaged', REPAIRING],
-  ['quarantined', QUARANTINED],
-  [DAMAGED, REPAIRING],
-  [DAMAGED_IN_QUARANTINE, QUARANTINED],
+  ['damaged', { cause: 'failed', detail: 'its state is damaged', damage: 'repairing' }],
+  ['quarantined', { cause: 'failed', detail: 'it is in quarantine', damage: 'quarantined' }],
 ]);
 
 type StatusOutcome = { readonly status: MemberStatus } | Silence;
 
 export interface MemberStatusesParts {
-  readonly node: Pick<Node, 'id' | 'state' | 'status'>;
+  readonly node: Pick<Node, 'id' | 'status'>;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly pings: Pick<SlownessWatch, 'ping' | 'hasResponded'>;
   readonly clusterToken: Pick<ClusterToken, 'value'>;
@@ -143,19 +139,20 @@ async function readStatus(
     const text = await readStart(answer, MAX_STATUS_BYTES);
     if (answer.statusCode === 401)
       return token === null ? { cause: 'noToken' } : { cause: 'failed', detail: TOKEN_ADVICE };
-    const refusal = REFUSALS.get(
-      answer.headers[SERVING_HEADER.toLowerCase()] ?? answer.headers['x-metad-error'],
-    );
+    const refusal = REFUSALS.get(answer.headers[SERVING_HEADER.toLowerCase()]);
     if (refusal !== undefined) return refusal;
     if (answer.statusCode === 503 && answer.headers['content-type']?.startsWith('text/plain'))
       return { cause: 'failed', detail: `it responds "${printable(text.trim().slice(0, 200))}"` };
     const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
-    return isStatus(status)
-      ? { status }
-      : {
-          cause: 'failed',
-          detail: `its address returned HTTP ${answer.statusCode} without a valid node status`,
-        };
+    if (!isStatus(status))
+      return {
+        cause: 'failed',
+        detail: `its address returned HTTP ${answer.statusCode} without a valid node status`,
+      };
+    // Such a member has no links, and its status is missing fields that clients rely on.
+    if (typeof status.release !== 'string' || isReleaseTooOld(status.release))
+      return { cause: 'failed', detail: `its release is too old for this cluster: ${UPGRADE_STEP}` };
+    return { status };
   } catch (error) {
     if (error instanceof HeadersTimeoutError || signal.aborted) return { cause: 'timeout' };
     if (Object(error).code === 'EAI_AGAIN') return { cause: 'timeout', detail: printable(reasonOf(error)) };
@@ -165,7 +162,7 @@ async function readStatus(
   }
 }
 
-/** A member may run any release, so its fields are passed on unchecked. */
+/** A member may run a later release, so its fields are passed on unchecked. */
 function isStatus(found: unknown): found is MemberStatus {
   const config: unknown = Object(found).membership_config;
   return typeof config === 'object' && config !== null && !Array.isArray(config);

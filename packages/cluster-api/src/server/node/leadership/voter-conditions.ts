@@ -33,7 +33,7 @@ export class VoterConditions {
     this.#options = options;
   }
 
-  /** Notes a pong. It has no condition if the voter runs release 0.9.0 or earlier, or reaches no quorum. */
+  /** Notes a pong. It has no condition if the voter reaches no quorum. */
   notePong(voter: NodeId, condition: Condition | undefined): void {
     this.#unresponsive.delete(voter);
     if (condition === undefined) this.#reported.delete(voter);

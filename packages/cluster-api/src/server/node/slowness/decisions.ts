@@ -46,7 +46,9 @@ export interface Slowness {
   readonly fastestMs: number;
 }
 
-export interface VoterReport extends SpeedReport {
+type Speed = Omit<SpeedReport, 'condition'>;
+
+export interface VoterReport extends Speed {
   readonly node: NodeId;
   /** See `Probation`. */
   readonly hasPassedProbation: boolean;
@@ -65,7 +67,7 @@ export interface LeaderSituation {
   readonly lastAttempt: TransferAttempt | null;
   /** The setting `avoid_slow_leader`. */
   readonly avoidsSlowLeader: boolean;
-  readonly own: SpeedReport;
+  readonly own: Speed;
   /** See `Verdict.slowChecks`. */
   readonly slowChecks: number;
   readonly voters: readonly VoterReport[];
@@ -171,7 +173,7 @@ export function isRateLimited(lastAttempt: TransferAttempt | null, now: number):
   return lastAttempt !== null && now - lastAttempt.at < lastAttempt.pauseMs;
 }
 
-export function isHealthy({ canLead, isSlow }: SpeedReport): boolean {
+export function isHealthy({ canLead, isSlow }: Speed): boolean {
   return canLead && !isSlow;
 }
 

@@ -8,19 +8,14 @@ export interface SnapshotLimits {
    * A transfer that advances by less than `chunksAhead` chunks in this time continues, but no longer makes others wait.
    */
   readonly slowMs: number;
-  /** Size of a chunk, which is also the smallest window. */
+  /** Size of a chunk before compression. */
   readonly chunkBytes: number;
+  /** False in tests with virtual time, because compression runs in the thread pool. */
+  readonly compresses: boolean;
   /** Number of chunks that are read in advance, so that several can be sent in one turn of the event loop. */
   readonly chunksAhead: number;
   /** The data that is sent, but that the receiver has not written yet. It bounds the receiver's memory. */
   readonly maxUnwrittenBytes: number;
-  /** The same limit for a link without fragments: the maximum of its `SendWindow`. */
-  readonly maxWindowBytes: number;
-  /**
-   * The window grows while confirmations take less than half of this time, and shrinks when they take longer than
-   * this.
-   */
-  readonly confirmMs: number;
   /** A transfer fails if the receiver does not respond for this long. */
   readonly stallMs: number;
   /**
@@ -49,10 +44,9 @@ export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
   maxLearnerTransfers: 4,
   slowMs: 2_000,
   chunkBytes: 256 * KIB,
+  compresses: true,
   chunksAhead: 4,
   maxUnwrittenBytes: 32 * MIB,
-  maxWindowBytes: 4 * MIB,
-  confirmMs: 50,
   stallMs: 15_000,
   retryMs: 2_000,
   maxRetryMs: 60_000,

@@ -91,9 +91,8 @@ export class SnapshotReceiving {
 
   receive(frame: SnapshotRequest, channel: SnapshotChannel): void {
     const bytes = isChunk(frame) ? frame.bytes.byteLength : 0;
-    const { maxUnwrittenBytes, maxWindowBytes } = this.#options.limits;
     // A correct sender waits for confirmations.
-    if (this.#queuedBytes + bytes > 2 * (channel.hasFragments ? maxUnwrittenBytes : maxWindowBytes)) {
+    if (this.#queuedBytes + bytes > 2 * this.#options.limits.maxUnwrittenBytes) {
       channel.destroy('the peer sends a snapshot without waiting for confirmations');
       return;
     }

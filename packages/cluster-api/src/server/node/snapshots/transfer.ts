@@ -43,8 +43,6 @@ export class SnapshotTransfer {
   isThrottled = false;
   readonly #options: TransferOptions;
   readonly #answers: SnapshotAnswer[] = [];
-  /** Null on a link with fragments, which paces the chunks itself. */
-  readonly #window: SendWindow | null;
   readonly #chunks: ReadAhead<PreparedChunk>;
   readonly #closedOrAborted: AbortSignal;
   #wake: (() => void) | null = null;
@@ -55,7 +53,6 @@ export class SnapshotTransfer {
 
   constructor(options: TransferOptions) {
     this.#options = options;
-    this.#window = options.channel.hasFragments ? null : new SendWindow(options.limits);
     this.#chunks = new ReadAhead({ read: (offset, length) => this.#prepare(offset, length) }, options.limits);
     this.#closedOrAborted = AbortSignal.any([options.channel.closed, options.signal]);
   }
@@ -127,7 +124,6 @@ export class SnapshotTransfer {
       return this.#begin(offset);
     }
     this.#confirmed = offset;
-    this.#window?.confirmed(offset, this.#options.runtime.now());
     return true;
   }
 
@@ -136,13 +132,13 @@ export class SnapshotTransfer {
     const { bytes } = reader.manifest;
     if (channel.closed.aborted) return false;
     if (this.#next >= bytes) return this.#confirmed >= bytes && !this.#hasSentFinish;
-    return this.#next - this.#confirmed < (this.#window?.bytes ?? limits.maxUnwrittenBytes);
+    return this.#next - this.#confirmed < limits.maxUnwrittenBytes;
   }
 
   async #prepare(offset: number, length: number): Promise<PreparedChunk> {
-    const { reader, channel } = this.#options;
+    const { reader, limits } = this.#options;
     const bytes = await reader.read(offset, length);
-    const wire: WireChunk = channel.hasFragments ? await compressChunk(bytes) : { type: 'chunk', bytes };
+    const wire: WireChunk = limits.compresses ? await compressChunk(bytes) : { type: 'chunk', bytes };
     return { fileBytes: bytes.byteLength, wire };
   }
 
@@ -168,7 +164,6 @@ export class SnapshotTransfer {
     channel.send({ ...wire, id, offset });
     onSent(fileBytes);
     this.#next = offset + fileBytes;
-    this.#window?.sent(this.#next, runtime.now());
     return null;
   }
 
@@ -260,46 +255,5 @@ export class ReadAhead<Chunk> {
   #read(offset: number): void {
     const bytes = markHandled(this.#reader.read(offset, this.#limits.chunkBytes));
     this.#reads.push({ offset, bytes });
-  }
-}
-
-/**
- * Limits how much of a snapshot is sent and not confirmed. On a link without fragments (bulk-queue.ts), the next
- * heartbeat waits behind this data. So the window is kept to what the peer receives and writes in a short time.
- */
-export class SendWindow {
-  readonly #limits: Pick<SnapshotLimits, 'chunkBytes' | 'maxWindowBytes' | 'confirmMs'>;
-  readonly #unconfirmed: { readonly end: number; readonly at: number }[] = [];
-  #bytes: number;
-  /** When the window last shrank. Data that was sent before does not shrink it again. */
-  #shrunkAt = Number.NEGATIVE_INFINITY;
-
-  constructor(limits: Pick<SnapshotLimits, 'chunkBytes' | 'maxWindowBytes' | 'confirmMs'>) {
-    this.#limits = limits;
-    this.#bytes = limits.chunkBytes;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /** Everything before `end` has been sent at time `now`, in milliseconds. */
-  sent(end: number, now: number): void {
-    this.#unconfirmed.push({ end, at: now });
-  }
-
-  confirmed(offset: number, now: number): void {
-    const { chunkBytes, maxWindowBytes, confirmMs } = this.#limits;
-    for (;;) {
-      const [oldest] = this.#unconfirmed;
-      if (oldest === undefined || oldest.end > offset) return;
-      this.#unconfirmed.shift();
-      const tookMs = now - oldest.at;
-      if (tookMs < confirmMs / 2) this.#bytes = Math.min(this.#bytes + chunkBytes, maxWindowBytes);
-      else if (tookMs > confirmMs && oldest.at >= this.#shrunkAt) {
-        this.#bytes = Math.max(this.#bytes / 2, chunkBytes);
-        this.#shrunkAt = now;
-      }
-    }
   }
 }

@@ -1,14 +1,18 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { compareLogId, type LogId, type NodeId, type NodeRecord } from '@metad/raft-core';
-import { chooseProtocol, type ProtocolRange, protocolOffer, SUPPORTED_PROTOCOLS } from '../wire/protocol.ts';
+import {
+  chooseProtocol,
+  explainOldOffer,
+  type ProtocolRange,
+  protocolOffer,
+  SUPPORTED_PROTOCOLS,
+} from '../wire/protocol.ts';
 import { ASK, CHALLENGE, type SignAnswer, type TokenGate } from './cluster-token.ts';
 import type { Admission, PeerIdentity, RefusedPeer } from './peer-identity.ts';
 import {
-  INSTANCE,
   identityHeaders,
   logIdText,
-  NODE,
-  RUN,
+  REQUIRED_HEADERS,
   readIdentity,
   readLogIdText,
   readNode,
@@ -100,7 +104,11 @@ export function checkUpgrade(options: {
 }): UpgradeDecision {
   const { headers, gate, binding, self, protocols = SUPPORTED_PROTOCOLS } = options;
   const protocol = chooseProtocol(headers.upgrade, protocols);
-  if (protocol === null) return refuse(426, noCommonProtocol(headers.upgrade, protocols));
+  if (protocol === null)
+    return refuse(
+      426,
+      explainOldOffer(headers.upgrade, protocols) ?? noCommonProtocol(headers.upgrade, protocols),
+    );
   if (headers[CHALLENGE] === ASK) {
     if (gate !== null) return { type: 'challenge', challenge: gate.challenge() };
     return refuse(401, `this node has no cluster token: ${TOKEN_ADVICE}`);
@@ -111,7 +119,7 @@ export function checkUpgrade(options: {
   if (headers[IDENTIFY] !== undefined) return { type: 'identify', sign };
   const peer = readIdentity(headers);
   if (!peer)
-    return refuse(400, `a peer must send its identity in the headers ${NODE}, ${INSTANCE} and ${RUN}`);
+    return refuse(400, `a peer must send its identity in the headers ${REQUIRED_HEADERS.join(', ')}`);
   const securityProblem = options.checkLink?.(peer.node) ?? null;
   if (securityProblem !== null) return refuse(401, securityProblem, peer.node);
   // The cluster is checked before the instance. A restored node also has another data directory, but the advice to

@@ -1,13 +1,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { FIRST_FEATURE_LEVEL, MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store';
 import { type LogId, logIndex, type NodeId, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { KEY } from '../../invitations/key-pair.ts';
 import { decodeFoundingView, encodeFoundingView, type FoundingView } from './founding-view.ts';
 
 // The HTTP headers that carry a `PeerIdentity`. Their names are part of the peer protocol.
 export const NODE = 'x-metad-node';
-export const INSTANCE = 'x-metad-instance';
-export const RUN = 'x-metad-run';
+const INSTANCE = 'x-metad-instance';
+const RUN = 'x-metad-run';
 const CLUSTER = 'x-metad-cluster';
 const MEMBERSHIP = 'x-metad-membership';
 const FOUNDING = 'x-metad-founding';
@@ -15,6 +15,7 @@ const KNOWN_LEVEL = 'x-metad-known-level';
 const ALLOWED_LEVEL = 'x-metad-allowed-level';
 const PUBLIC_KEY = 'x-metad-key';
 const REMEMBERS = 'x-metad-remembers';
+export const REQUIRED_HEADERS = [NODE, INSTANCE, RUN, KNOWN_LEVEL, ALLOWED_LEVEL];
 
 /** The identity of a node. Both ends of a peer connection exchange it before any frame is read. */
 export interface PeerIdentity {
@@ -30,7 +31,7 @@ export interface PeerIdentity {
   /** The log id of the last membership that the node knows to be committed, or ZERO_LOG_ID. */
   readonly membership: LogId;
   readonly levels: SupportedLevels;
-  /** The public key by which invited learners (untrusted read replicas) know this node. Absent before release 0.4.0. */
+  /** The public key by which invited learners (untrusted read replicas) know this node. Absent if it has none. */
   readonly key?: string;
   /** Present while the node bootstraps a cluster. */
   readonly founding?: FoundingView;
@@ -88,21 +89,23 @@ export function identityHeaders(identity: PeerIdentity): Record<string, string> 
   return headers;
 }
 
-/** Returns null if the headers do not contain the node id, the instance or the run. */
+/** Returns null if one of the `REQUIRED_HEADERS` is missing or malformed. */
 export function readIdentity(headers: IncomingHttpHeaders): PeerIdentity | null {
   const node = readNode(headers[NODE]);
   const instance = headers[INSTANCE];
   const run = headers[RUN];
   const cluster = headers[CLUSTER] ?? null;
+  const levels = readLevels(headers);
   if (
     node === null ||
+    levels === null ||
     !isRandomId(instance) ||
     !isRandomId(run) ||
     (cluster !== null && !isRandomId(cluster))
   )
     return null;
   const membership = readLogIdText(headers[MEMBERSHIP]) ?? ZERO_LOG_ID;
-  const identity = { node, instance, run, cluster, membership, levels: readLevels(headers) };
+  const identity = { node, instance, run, cluster, membership, levels };
   const founding = decodeFoundingView(headers[FOUNDING]);
   const remembers = readPeerDiskText(headers[REMEMBERS]);
   const key = KEY.safeParse(headers[PUBLIC_KEY]).data;
@@ -118,10 +121,9 @@ export function readNode(value: string | string[] | undefined): NodeId | null {
   return typeof value === 'string' && /^[1-9]\d{0,14}$/.test(value) ? nodeId(Number(value)) : null;
 }
 
-/** Reads the feature levels. A node that does not report them has an old release, which knows only the first level. */
-function readLevels(headers: IncomingHttpHeaders): SupportedLevels {
-  const known = readLevel(headers[KNOWN_LEVEL]) ?? FIRST_FEATURE_LEVEL;
-  return { known, allowed: Math.min(known, readLevel(headers[ALLOWED_LEVEL]) ?? FIRST_FEATURE_LEVEL) };
+function readLevels(headers: IncomingHttpHeaders): SupportedLevels | null {
+  const [known, allowed] = [readLevel(headers[KNOWN_LEVEL]), readLevel(headers[ALLOWED_LEVEL])];
+  return known === null || allowed === null ? null : { known, allowed: Math.min(known, allowed) };
 }
 
 function readLevel(value: string | string[] | undefined): number | null {

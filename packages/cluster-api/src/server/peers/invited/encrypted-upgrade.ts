@@ -9,10 +9,11 @@ import { answerHead } from '../handshake/handshake.ts';
 import { NODE } from '../handshake/peer-identity.ts';
 import {
   chooseProtocol,
-  PEER_PROTOCOL_VERSION,
-  type ProtocolRange,
+  explainOldOffer,
   protocolName,
   protocolOffer,
+  SUPPORTED_PROTOCOLS,
+  UPGRADE_STEP,
 } from '../wire/protocol.ts';
 
 // Opens the encrypted connection between an invited learner (an untrusted read replica that joins by an invitation) and
@@ -25,7 +26,6 @@ import {
 
 const WELL_KNOWN_KEY = sharedKeyOf('invited learners');
 const INVITED_HEADER = 'x-metad-invited';
-const PROTOCOLS: ProtocolRange = { oldest: 3, newest: PEER_PROTOCOL_VERSION };
 
 /** An encrypted connection whose ends are not authenticated yet. */
 export interface EncryptedConnection {
@@ -47,7 +47,7 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
     if (target === null) throw new Error('the address is not in the form HOST:PORT');
     const headers = {
       Connection: 'Upgrade',
-      Upgrade: protocolOffer(PROTOCOLS),
+      Upgrade: protocolOffer(SUPPORTED_PROTOCOLS),
       [INVITED_HEADER]: '1',
       [NODE]: self,
     };
@@ -60,7 +60,7 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
       request.destroy();
     });
     request.on('upgrade', (response, plain) => {
-      const protocol = chooseProtocol(response.headers.upgrade, PROTOCOLS);
+      const protocol = chooseProtocol(response.headers.upgrade, SUPPORTED_PROTOCOLS);
       const socket = tls().connect({ socket: plain, ...sharedKeyOptions(WELL_KNOWN_KEY) });
       signal.addEventListener('abort', () => socket.destroy());
       whenSecure(socket, 'secureConnect').then(
@@ -74,7 +74,7 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
 
 const NO_VOTER = 'this address is not the cluster port of a node that accepts invited learners';
 const STATUS_MEANINGS: Readonly<Record<number, string>> = {
-  426: 'the releases are too far apart to share a peer protocol; upgrade the older node',
+  426: `the releases are too far apart to share a peer protocol. If the voter is the older node, ${UPGRADE_STEP}; otherwise upgrade this learner`,
   503: 'the voter is starting, stopping or busy',
 };
 
@@ -85,10 +85,13 @@ export async function acceptEncrypted(
   { headers }: IncomingMessage,
   plain: Duplex,
 ): Promise<EncryptedConnection> {
-  const protocol = chooseProtocol(headers.upgrade, PROTOCOLS);
+  const protocol = chooseProtocol(headers.upgrade, SUPPORTED_PROTOCOLS);
   if (protocol === null) {
     decline(plain, '426 Upgrade Required');
-    throw new Error('the learner supports none of the peer protocols of this release');
+    throw new Error(
+      explainOldOffer(headers.upgrade, SUPPORTED_PROTOCOLS) ??
+        'the learner supports none of the peer protocols of this release',
+    );
   }
   plain.write(
     answerHead('101 Switching Protocols', { Connection: 'Upgrade', Upgrade: protocolName(protocol) }),

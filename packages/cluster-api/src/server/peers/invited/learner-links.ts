@@ -251,7 +251,6 @@ export class LearnerLinks implements LearnerAcceptor {
     this.#links.get(node)?.destroy('the learner has opened a newer connection');
     const link = new PeerLink({
       socket,
-      protocol,
       direction,
       peer,
       self: identity().node,

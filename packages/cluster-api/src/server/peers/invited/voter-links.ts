@@ -182,7 +182,6 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     this.#links.get(node)?.destroy('a newer connection has replaced it');
     const link = new PeerLink({
       socket,
-      protocol,
       direction,
       peer,
       self: handlers.identity().node,

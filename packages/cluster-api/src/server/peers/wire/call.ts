@@ -66,7 +66,7 @@ export type MemberChange = { readonly basedOn?: ChangeBasis } & (
 /** A request to the leader. Any node may forward one for its clients. */
 export type Call =
   | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
-  /** Adds an invited learner. Needs feature level 4. */
+  /** Adds an invited learner. */
   | ({ readonly type: 'admitLearner' } & LearnerProof)
   | MemberChange;
 
@@ -103,7 +103,7 @@ export type CallError =
   | { readonly type: 'learnerNotFound'; readonly node: NodeId }
   /** The request contradicts the membership or the state of the other node. The message says what to do. */
   | { readonly type: 'conflict'; readonly message: string }
-  /** An invited learner may not do this, or a learner may not join. Needs feature level 4. */
+  /** An invited learner may not do this, or a learner may not join. */
   | { readonly type: 'forbidden'; readonly message: string }
   /** The node to add or promote could not be reached, or does not catch up. */
   | { readonly type: 'unreachable'; readonly message: string };

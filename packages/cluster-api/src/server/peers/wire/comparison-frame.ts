@@ -27,7 +27,7 @@ export interface ComparisonRequest {
   readonly trusted: NodeId | null;
 }
 
-/** The frames of consistency checks and repairs. All may be lost. Only releases that know `COMPARISON_LEVEL` get them. */
+/** The frames of consistency checks and repairs. All may be lost. */
 export type ComparisonFrame =
   | ({ readonly type: 'request' } & ComparisonRequest)
   /** The leader is about to propose a consistency check, so the receiver starts its thread. */
@@ -40,7 +40,7 @@ export type ComparisonFrame =
   | { readonly type: 'repair'; readonly atLeast: LogIndex; readonly release: string }
   /** Why the leader sends no state for a repair yet. */
   | { readonly type: 'repairWaits'; readonly reason: string }
-  /** Asks the leader for a new version: see `Renewal`. Only peers with `RENEWAL_PROTOCOL` get it. */
+  /** Asks the leader for a new version: see `Renewal`. */
   | { readonly type: 'renew' };
 
 const REQUEST = 0;

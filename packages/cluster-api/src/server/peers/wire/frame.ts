@@ -35,7 +35,7 @@ import {
 export interface DigestMark {
   readonly index: LogIndex;
   readonly digest: string;
-  /** The version at that index. Absent below `DIGEST_VERSIONS_LEVEL`. */
+  /** The version at that index. It may be absent until the sender's state has reached feature level 9. */
   readonly version?: number;
 }
 
@@ -69,11 +69,8 @@ export type PeerFrame =
   | { readonly type: 'comparison'; readonly frame: ComparisonFrame }
   /** How many bytes of writes fit on the sender's disk. */
   | { readonly type: 'disk'; readonly writableBytes: number }
-  /**
-   * Asks for the other node's wall clock, and shows that the sender is alive. `sentAt` is the sender's monotonic clock.
-   * It is null in the protocol of release 0.1.0 (first-protocol.ts), in which a ping gets no response.
-   */
-  | { readonly type: 'ping'; readonly sentAt: number | null }
+  /** Asks for the other node's wall clock, and shows that the sender is alive. `sentAt` is the sender's monotonic clock. */
+  | { readonly type: 'ping'; readonly sentAt: number }
   /** The response to a ping, with its `sentAt` and the wall clock, both in whole milliseconds. */
   | { readonly type: 'pong'; readonly sentAt: number; readonly time: number; readonly speed?: SpeedReport }
   /** The next bytes of the sender's bulk frames, which the receiver confirms with `fragmentReceived`: see bulk-queue.ts. */
@@ -173,7 +170,7 @@ function writeFrame(frame: PeerFrame): unknown[] {
     case 'peerQueryAnswer':
       return [PEER_QUERY_ANSWER, frame.id, writePeerQueryOutcome(frame.outcome)];
     case 'ping':
-      return frame.sentAt === null ? [PING] : [PING, frame.sentAt];
+      return [PING, frame.sentAt];
     case 'pong':
       return [PONG, frame.sentAt, frame.time, ...(frame.speed ? [writeSpeedReport(frame.speed)] : [])];
     case 'fragment':
@@ -215,7 +212,6 @@ function readFrame(reader: WireReader): PeerFrame {
     return { type: 'peerQueryCall', id: reader.integer(), question: reader.string() };
   if (kind === PEER_QUERY_ANSWER && fields === 3)
     return { type: 'peerQueryAnswer', id: reader.integer(), outcome: readPeerQueryOutcome(reader) };
-  if (kind === PING && fields === 1) return { type: 'ping', sentAt: null };
   if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
   if (kind === PONG && fields === 3)
     return { type: 'pong', sentAt: reader.integer(), time: reader.integer() };

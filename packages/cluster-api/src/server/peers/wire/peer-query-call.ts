@@ -3,8 +3,7 @@ import type { PeerQueryOutcome } from '@metad/metad-api/internal';
 
 // The encoding of a peer query's outcome. In a peer query, a node asks a member about its request log (the record of
 // the requests to its metadata port), its gateways or its manage address. The HTTP thread responds, so the query and
-// the response are text that the consensus threads pass on without parsing. Only releases that know `PEER_QUERY_LEVEL`
-// get these frames; any other member is considered unresponsive.
+// the response are text that the consensus threads pass on without parsing.
 
 /** Returns the outcome of a peer query that got no response. */
 export function unresponsive(reason: string): PeerQueryOutcome {

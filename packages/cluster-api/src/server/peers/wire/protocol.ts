@@ -1,4 +1,4 @@
-import { FIRST_PROTOCOL } from './first-protocol.ts';
+import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 
 /**
  * The versions of the peer protocol that a release supports, from `oldest` to `newest`. A release with a new version
@@ -16,24 +16,37 @@ export interface ProtocolRange {
  */
 export const PEER_PROTOCOL_VERSION = 5;
 
-/** The first version with fragments (bulk-queue.ts), compressed snapshot chunks, and a speed report in pongs. */
-export const FRAGMENTS_PROTOCOL = 4;
+/**
+ * The versions that this release supports. To introduce a new one, raise PEER_PROTOCOL_VERSION, keep `oldest` as it is
+ * for one release, and encode the frames of each link in the version on which its handshake has agreed.
+ */
+export const SUPPORTED_PROTOCOLS: ProtocolRange = { oldest: 5, newest: PEER_PROTOCOL_VERSION };
 
-/** The first version in which a membership change can have a condition, and can be canceled. */
-export const ORDERED_CHANGES_PROTOCOL = 5;
+/** The first release that supports `SUPPORTED_PROTOCOLS.oldest`. */
+const OLDEST_RELEASE = '0.10.0';
 
-/** The first version in which a speed report has the voter's condition. */
-export const CONDITIONS_PROTOCOL = 5;
+/** What an operator must do about a node whose release is older than `OLDEST_RELEASE`. */
+export const UPGRADE_STEP = `upgrade it to ${OLDEST_RELEASE} first, or stop all nodes and start them with release ${PACKAGE_VERSION}`;
 
-/** The first protocol in which a node can ask the leader for a new version. */
-export const RENEWAL_PROTOCOL = 5;
+/** Whether a node of this release, such as `1.2.3`, has no peer protocol in common with this node because it is too old. */
+export function isReleaseTooOld(release: string): boolean {
+  const rankOf = (version: string): number => {
+    const [major = 0, minor = 0] = version.split('.').map(Number);
+    return major * 1000 + minor;
+  };
+  return rankOf(release) < rankOf(OLDEST_RELEASE);
+}
 
 /**
- * The versions that this release supports. To introduce a new one: raise PEER_PROTOCOL_VERSION, keep `oldest` as it
- * is for one release, and encode frames in the version of their link, on which the handshake agrees, as in
- * first-protocol.ts.
+ * Returns the reason for refusing a peer whose Upgrade header offers only versions that are too old, or else null. Both
+ * nodes log this reason.
  */
-export const SUPPORTED_PROTOCOLS: ProtocolRange = { oldest: FIRST_PROTOCOL, newest: PEER_PROTOCOL_VERSION };
+export function explainOldOffer(offer: string | undefined, { oldest }: ProtocolRange): string | null {
+  const offered = readOffer(offer);
+  const newest = Math.max(...offered);
+  if (offered.length === 0 || newest >= oldest) return null;
+  return `the node that supports only peer protocols up to ${protocolName(newest)} runs a release before ${OLDEST_RELEASE}: ${UPGRADE_STEP}`;
+}
 
 /** Returns the newest version that an Upgrade header offers and this node supports, or null. */
 export function chooseProtocol(offer: string | undefined, { oldest, newest }: ProtocolRange): number | null {

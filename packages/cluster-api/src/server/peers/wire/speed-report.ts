@@ -37,8 +37,7 @@ export interface SpeedReport {
   readonly priority: number;
   /** Whether the rate limit would keep the voter from passing the leadership on. */
   readonly isRateLimited: boolean;
-  /** Absent before `CONDITIONS_PROTOCOL`. */
-  readonly condition?: Condition;
+  readonly condition: Condition;
 }
 
 export function writeSpeedReport({
@@ -50,14 +49,12 @@ export function writeSpeedReport({
   condition,
 }: SpeedReport): unknown[] {
   const fields = [delays.disk, delays.network, delays.process, isSlow, canLead, priority, isRateLimited];
-  if (condition === undefined) return fields;
   const { hasFullDisk, hasBrokenDisk, isDamaged, isLocked, missed, faultTolerance } = condition;
   return [...fields, [hasFullDisk, hasBrokenDisk, isDamaged, isLocked, missed, faultTolerance]];
 }
 
 export function readSpeedReport(reader: WireReader): SpeedReport {
-  const fields = reader.array();
-  if (fields !== 7 && fields !== 8) throw new WireError('a speed report must have 7 or 8 fields');
+  reader.tuple(8);
   const delays = { disk: reader.integer(), network: reader.integer(), process: reader.integer() };
   return {
     delays,
@@ -65,7 +62,7 @@ export function readSpeedReport(reader: WireReader): SpeedReport {
     canLead: reader.boolean(),
     priority: reader.integer(),
     isRateLimited: reader.boolean(),
-    ...(fields === 8 && { condition: readCondition(reader) }),
+    condition: readCondition(reader),
   };
 }
 

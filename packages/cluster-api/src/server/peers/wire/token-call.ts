@@ -5,9 +5,6 @@ import type { SigningRequest } from '@metad/metad-api/internal';
 // A node without a signing key asks a voter to sign an identity token: a JWT with which a guest proves who it is. It
 // sends the client's address, the id of the address lease (which is new each time that the address is assigned), and
 // the audience, but never the JWT claims: the voter reads those from its own state.
-//
-// Signing needs feature level 3, so no earlier release gets these frames, and they have no protocol version of their
-// own.
 
 /** A JWT, or the voter's reason to refuse. After `unavailable`, another voter may be asked. */
 export type TokenOutcome = Checked<string>;

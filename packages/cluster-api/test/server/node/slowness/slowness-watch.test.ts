@@ -40,6 +40,14 @@ function setUp(avoidsSlowLeader: boolean) {
         watch.pong(nodeId(id), runtime.now() - roundTripMs, {
           delays,
           isSlow: id === 2,
+          condition: {
+            hasFullDisk: false,
+            hasBrokenDisk: false,
+            isDamaged: false,
+            isLocked: false,
+            missed: [],
+            faultTolerance: null,
+          },
           canLead: true,
           priority: 0,
           isRateLimited: false,

@@ -19,7 +19,7 @@ import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 // In which order the peers of a leader get their snapshots. Nodes 1 to 5 vote, and the others are invited learners.
 
-const LIMITS = { ...DEFAULT_SNAPSHOT_LIMITS, maxLearnerTransfers: 2 };
+const LIMITS = { ...DEFAULT_SNAPSHOT_LIMITS, maxLearnerTransfers: 2, compresses: false };
 const IDS = Array.from({ length: 20 }, (_, at) => nodeId(at + 1));
 const recordOf = (id: NodeId): NodeRecord => ({ addr: `a:${id}`, ...(id > 5 && { invitation: 'first' }) });
 const membership = { configs: [IDS.slice(0, 5)], nodes: new Map(IDS.map((id) => [id, recordOf(id)])) };
@@ -27,7 +27,7 @@ const membership = { configs: [IDS.slice(0, 5)], nodes: new Map(IDS.map((id) => 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
-function leader({ bytesPerSecond = 0, hasFragments = false } = {}) {
+function leader({ bytesPerSecond = 0 } = {}) {
   const chunks: { node: NodeId; end: number }[] = [];
   /** The peers in the order of their offers, each with the id of its transfer. */
   const offers = new Map<number, number>();
@@ -43,7 +43,6 @@ function leader({ bytesPerSecond = 0, hasFragments = false } = {}) {
       levels: { known: 4, allowed: 4 },
     },
     closed: new AbortController().signal,
-    hasFragments,
     send: (frame) => {
       if (frame.type === 'offer') offers.set(node, frame.id);
       else if ('offset' in frame) chunks.push({ node, end: frame.offset + LIMITS.chunkBytes });
@@ -151,8 +150,8 @@ test('all transfers share the rate limit, and keep their turns while it holds th
   expect(offered()).toEqual([6, 7]);
 });
 
-test('on a link with fragments, a transfer waits for confirmations only at the limit of the receiver', async () => {
-  const { ask, chunks, confirmAll, sender } = leader({ hasFragments: true });
+test('a transfer waits for confirmations only at the limit of the receiver', async () => {
+  const { ask, chunks, confirmAll, sender } = leader();
   await ask(6);
   vi.useRealTimers();
   confirmAll();

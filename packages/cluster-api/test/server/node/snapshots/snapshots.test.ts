@@ -81,7 +81,7 @@ test('after a broken connection the same snapshot continues where it stopped', a
   let left = 8;
   cluster = new NodeCluster(3, {
     settings: SHORT_LOG,
-    limits: { chunkBytes: 4096, maxWindowBytes: 4096 },
+    limits: { chunkBytes: 4096, maxUnwrittenBytes: 4096 },
     tamper: (frame, { to }) => {
       if (frame.type === 'chunk') left -= 1;
       if (left !== 0) return frame;
@@ -111,10 +111,9 @@ test.for([
   let chunks = 0;
   cluster = new NodeCluster(3, {
     settings: SHORT_LOG,
-    limits: { chunkBytes: 16_384 },
+    limits: { chunkBytes: 16_384, compresses: true },
     tamper: (frame) => (frame.type === 'compressedChunk' && ++chunks === 3 ? { ...frame, bytes } : frame),
   });
-  cluster.wires.hasFragments = true;
   const leader = await cluster.leader();
   const follower = other(leader);
   await leaveBehind(leader, follower);
@@ -208,7 +207,7 @@ test('the log after a snapshot is kept during the transfer, so that one snapshot
   let writeOnChunk: (() => void) | null = null;
   cluster = new NodeCluster(3, {
     settings: { logBytes: 2 ** 30, logEntries: 100, keepEntries: 5 },
-    limits: { chunkBytes: 1024, maxWindowBytes: 1024 },
+    limits: { chunkBytes: 1024, maxUnwrittenBytes: 1024 },
     tamper: (frame) => {
       if (frame.type === 'chunk') writeOnChunk?.();
       return frame;
@@ -311,7 +310,7 @@ test('a new leader continues the transfer of the old one, which stops', async ()
   let isSlow = true;
   cluster = new NodeCluster(3, {
     settings: { ...SHORT_LOG, keepEntries: 0 },
-    limits: { chunkBytes: 4096, maxWindowBytes: 4096 },
+    limits: { chunkBytes: 4096, maxUnwrittenBytes: 4096 },
     tamper: (frame) => (isSlow && frame.type === 'chunk' && frame.offset > 20_000 ? null : frame),
   });
   const old = await cluster.leader();

@@ -12,7 +12,7 @@ import {
 import { acceptedProof } from '../../../../src/server/peers/handshake/link-proof.ts';
 
 const TOKEN = 'a-token';
-const HEADERS = { Upgrade: 'metad-peer/2', 'x-metad-node': '1', 'x-metad-instance': 'i', 'x-metad-to': '2' };
+const HEADERS = { Upgrade: 'metad-peer/5', 'x-metad-node': '1', 'x-metad-instance': 'i', 'x-metad-to': '2' };
 const ANSWER = { 'x-metad-node': '2', 'x-metad-instance': 'j' };
 
 function signed(gate: TokenGate, token = TOKEN, headers: Record<string, string> = HEADERS): SignedRequest {

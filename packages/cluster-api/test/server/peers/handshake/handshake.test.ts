@@ -81,13 +81,10 @@ describe('a refusal says what to do', () => {
     [
       426,
       { upgrade: 'metad-peer/999' },
-      /supports metad-peer\/5, metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers metad-peer\/999: .*upgrade the older/,
+      /supports metad-peer\/5, but the peer offers metad-peer\/999: .*upgrade the older/,
     ],
-    [
-      426,
-      { upgrade: 'websocket' },
-      /supports metad-peer\/5, metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers websocket:/,
-    ],
+    [426, { upgrade: 'websocket' }, /supports metad-peer\/5, but the peer offers websocket:/],
+    [426, { upgrade: 'metad-peer/4, metad-peer/3' }, /up to metad-peer\/4 .*: upgrade it to 0\.10\.0 first/],
     [426, { upgrade: undefined }, /but the peer offers nothing:/],
     [400, { 'x-metad-node': undefined }, /x-metad-node/],
     [400, { 'x-metad-node': '0' }, /x-metad-node/],
@@ -166,7 +163,7 @@ describe('the token', () => {
   test('must be proved for a link and for an identity', () => {
     for (const purpose of [LINK, { type: 'identify' }] as const) {
       const gate = new TokenGate([TOKEN]);
-      const asked = decide(received({ Upgrade: 'metad-peer/2', [CHALLENGE]: ASK }), gate);
+      const asked = decide(received({ Upgrade: 'metad-peer/5', [CHALLENGE]: ASK }), gate);
       if (asked.type !== 'challenge') throw new Error(asked.type);
       const { headers } = new SignedRequest(TOKEN, asked.challenge, dialHeaders(DIALLER, purpose));
       expect(decide(received(headers), gate).type).toBe(purpose.type === 'link' ? 'accepted' : 'identify');
@@ -175,7 +172,7 @@ describe('the token', () => {
   });
 
   test("can't be used with a node that has none", () => {
-    expect(decide(received({ Upgrade: 'metad-peer/2', [CHALLENGE]: ASK }))).toMatchObject({
+    expect(decide(received({ Upgrade: 'metad-peer/5', [CHALLENGE]: ASK }))).toMatchObject({
       type: 'refused',
       status: 401,
       reason: expect.stringMatching(/has no cluster token: start both nodes with the same cluster_token/),
@@ -233,14 +230,9 @@ test("each end sends what it remembers of the other's disk", () => {
   }
 });
 
-test('an identity without feature levels has the first one', () => {
-  const headers = request();
-  delete headers['x-metad-known-level'];
-  expect(readIdentity(headers)?.levels).toEqual({ known: 1, allowed: 1 });
-  for (const level of ['0', '-1', '1e2', '99999']) {
-    const identity = readIdentity({ ...request(), 'x-metad-known-level': level });
-    expect(identity?.levels, level).toEqual({ known: 1, allowed: 1 });
-  }
+test.for(['x-metad-known-level', 'x-metad-allowed-level'])('an identity needs a valid %s', (name) => {
+  for (const level of [undefined, '0', '-1', '1e2', '99999'])
+    expect(readIdentity({ ...request(), [name]: level }), level).toBeNull();
 });
 
 describe('the choice of the peer protocol', () => {
@@ -264,6 +256,7 @@ describe('the choice of the peer protocol', () => {
   const record = { addr: 'x:1' };
 
   test.each([
+    [[2, 5], [5, 5], 5],
     [[2, 2], [2, 2], 2],
     [[2, 3], [2, 2], 2],
     [[2, 2], [2, 3], 2],
@@ -275,10 +268,9 @@ describe('the choice of the peer protocol', () => {
 
   test('without a common version the error names both ranges', () => {
     const reason = expect.stringContaining(
-      'this node supports metad-peer/5, metad-peer/4, but the peer offers metad-peer/3, metad-peer/2: ',
+      'this node supports metad-peer/5, metad-peer/4, but the peer offers metad-peer/7, metad-peer/6: ',
     );
-    expect(between([2, 3], [4, 5])).toMatchObject({ type: 'refused', status: 426, reason });
-    expect(between([4, 5], [2, 3]).type).toBe('refused');
+    expect(between([6, 7], [4, 5])).toMatchObject({ type: 'refused', status: 426, reason });
   });
 });
 

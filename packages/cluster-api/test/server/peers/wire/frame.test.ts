@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
-import { encodeCommand, version, writeOf } from '@metad/kv-store';
+import { version } from '@metad/kv-store';
 import { SIGNING_ALGORITHMS, WireError } from '@metad/kv-store/internal';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CallError } from '../../../../src/server/peers/wire/call.ts';
-import { frameForFirstProtocol } from '../../../../src/server/peers/wire/first-protocol.ts';
 import {
   decodeFrame,
   encodeFrame,
@@ -13,7 +12,6 @@ import {
   FRAME_HEADER_BYTES,
   type PeerFrame,
 } from '../../../../src/server/peers/wire/frame.ts';
-import { frameForProtocol } from '../../../../src/server/peers/wire/older-protocols.ts';
 import { PEER_PROTOCOL_VERSION } from '../../../../src/server/peers/wire/protocol.ts';
 import type { SnapshotFrame } from '../../../../src/server/peers/wire/snapshot-frame.ts';
 import {
@@ -166,11 +164,19 @@ test.for<[PeerFrame, string]>([
         canLead: false,
         priority: 6,
         isRateLimited: true,
+        condition: {
+          hasFullDisk: true,
+          hasBrokenDisk: false,
+          isDamaged: true,
+          isLocked: false,
+          missed: [nodeId(7)],
+          faultTolerance: null,
+        },
       },
     },
-    '9406010297030405c3c206c3',
+    '9406010298030405c3c206c396c3c2c3c29107c0',
   ],
-])('the frames that version 4 has added keep their bytes, case %#', ([frame, hex]) => {
+])('the frames that are not among the samples keep their bytes, case %#', ([frame, hex]) => {
   expect(encodeFrame(frame).subarray(4).toString('hex')).toBe(hex);
   expect(decodeFrame(Buffer.from(hex, 'hex'))).toEqual(frame);
 });
@@ -204,27 +210,6 @@ test('the frames of a peer query keep their bytes', () => {
   const bodies = frames.map((frame) => encodeFrame(frame).subarray(FRAME_HEADER_BYTES));
   expect(bodies.map((body) => decodeFrame(body))).toEqual(frames);
   expect(bodies.map((body) => body.toString('hex'))).toEqual(['930c02a171', '930d02a174', '930d02a0']);
-});
-
-test('release 0.1.0 gets only frames that it can read', () => {
-  const result = { type: 'applied', version: version(8), isFinal: true } as const;
-  const outcome = { type: 'done', logId: LOG_ID, result, membership: MEMBERSHIP } as const;
-  const put = encodeCommand(writeOf([{ type: 'merge', tree: 'data', leaves: [['/a', '1']] }]));
-  const samples: readonly PeerFrame[] = [
-    ...SAMPLES,
-    { type: 'call', id: 6, call: { type: 'moveMembers', addresses: new Map() } },
-    { type: 'call', id: 7, call: { type: 'propose', command: put } },
-    { type: 'answer', id: 8, outcome },
-  ];
-  // The command of the first call is no real one, although its only byte has become the format of a later level.
-  const frames = samples.flatMap((frame) =>
-    frame === SAMPLES[1] ? frame : (frameForFirstProtocol(frame) ?? []),
-  );
-  expect(frames.length).toBe(samples.length - 3);
-  const hash = createHash('sha256');
-  for (const frame of frames) hash.update(encodeFrame(frame));
-  // The decoder of that release has read these bytes.
-  expect(hash.digest('hex')).toBe('7febbcce66a1c6328b99d4cf7b0fe8f560fdd5243c0db39de0dfe331cf6ba09a');
 });
 
 const LOG_ID: LogId = { term: term(300), leader: nodeId(3), index: logIndex(70_000) };
@@ -360,7 +345,7 @@ const SAMPLES: readonly PeerFrame[] = [
   ...Object.values(SNAPSHOT_FRAMES).map((frame) => ({ type: 'snapshot', frame }) as const),
 ];
 
-test("a voter's condition is sent only from protocol 5 on, and lists a limited number of members", () => {
+test("a voter's condition lists a limited number of members", () => {
   const speed = {
     delays: { disk: 3, network: 4, process: 5 },
     isSlow: true,
@@ -386,6 +371,4 @@ test("a voter's condition is sent only from protocol 5 on, and lists a limited n
   });
   expect(decodeFrame(encodeFrame(pongWith(64)).subarray(4))).toEqual(pongWith(64));
   expect(() => decodeFrame(encodeFrame(pongWith(65)).subarray(4))).toThrow('too many members');
-  expect(frameForProtocol(pongWith(1), 5)).toEqual(pongWith(1));
-  expect(frameForProtocol(pongWith(1), 4)).toEqual({ ...pongWith(1), speed });
 });
