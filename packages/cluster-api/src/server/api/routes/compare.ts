@@ -1,4 +1,3 @@
-import { COMPARISON_LEVEL } from '@metad/kv-store/internal';
 import { type Result, unavailable } from '@metad/metad-api';
 import { isVoter, type NodeId } from '@metad/raft-core';
 import { DAMAGED } from '../../node/consensus/node-state.ts';
@@ -10,13 +9,9 @@ export async function compare(
   { node, dataChecks: { comparisons } }: Pick<StatusParts, 'node' | 'dataChecks'>,
   trusted: NodeId | null,
 ): Promise<Result> {
-  // The read barrier also ensures that the feature level and the membership are up to date.
+  // The read barrier also ensures that the membership is up to date.
   const barrier = await node.readBarrier();
   if (barrier.type !== 'ready') return unavailable(barrier.message);
-  if (!comparisons.isAvailable) {
-    const message = `consistency checks need feature level ${COMPARISON_LEVEL}: upgrade all nodes, and see metadctl status`;
-    return { reason: 'conflict', message };
-  }
   if (trusted !== null && !isVoter(node.status().membership.membership, trusted))
     return {
       reason: 'conflict',

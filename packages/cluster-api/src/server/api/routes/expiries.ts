@@ -186,8 +186,8 @@ function credentials(stored: SettingsReader): Lifetime[] {
       last.set(holder, { kind: 'credential', name, from, until, isNeeded: false });
   }
   for (const key of gatewayKeysIn(stored)) {
-    // A gateway's key is listed as a credential named `gateway NAME`, because older releases would not know a new
-    // `kind`. The name can't collide: no credential has a space in its name.
+    // A gateway's key is listed as a credential named `gateway NAME`. The name can't collide, because no credential
+    // has a space in its name.
     const [name, until] = [`gateway ${key.name}`, key.expiresAt ?? Infinity];
     if (until > (last.get(name)?.until ?? 0))
       last.set(name, { kind: 'credential', name, from: key.createdAt, until, isNeeded: true });

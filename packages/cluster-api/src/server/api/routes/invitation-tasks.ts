@@ -1,10 +1,5 @@
 import type { Setting } from '@metad/kv-store';
-import {
-  INVITATION_USES_SETTING,
-  INVITATIONS_LEVEL,
-  readInvitationUses,
-  type SettingsReader,
-} from '@metad/kv-store/internal';
+import { INVITATION_USES_SETTING, readInvitationUses, type SettingsReader } from '@metad/kv-store/internal';
 import { badRequest, type Problem, type Result, unavailable } from '@metad/metad-api';
 import type { Invitation } from '@metad/metad-api/client';
 import { readExpiry } from '@metad/metad-api/internal';
@@ -70,10 +65,6 @@ const CREATED_BEFORE =
 
 export async function runInvitationTask(task: InvitationTask, deps: InvitationTaskDeps): Promise<Result> {
   const { replicated } = deps;
-  if (replicated.read((view) => view.featureLevel()) < INVITATIONS_LEVEL)
-    return conflict(
-      `invitations need feature level ${INVITATIONS_LEVEL}: upgrade all nodes, and see metadctl status`,
-    );
   if (task.action === 'list') return jsonAnswer({ Ok: list(replicated) });
   if (task.action === 'make') return await make(task.terms, task, deps);
   const found = replicated.read((stored) => readInvitation(stored, task.id));

@@ -1,13 +1,11 @@
 import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
 import {
-  BACKUP_PLACES_LEVEL,
   BACKUP_SETTING,
-  BACKUPS_LEVEL,
   type BackupCommand,
   MAX_BACKUP_PLACES,
   readBackupPlaces,
 } from '@metad/kv-store/internal';
-import type { Problem, Result } from '@metad/metad-api';
+import type { Result } from '@metad/metad-api';
 import type { BackupPlace, BackupRecord, LastBackup } from '@metad/metad-api/client';
 import { REPLAYED } from '@metad/metad-api/internal';
 import type { CallRouter } from '../../node/calls/call-router.ts';
@@ -28,15 +26,14 @@ type BackupRecords = Pick<NodeStatus, 'last_backup' | 'backup_places'>;
 
 interface RecordDeps {
   readonly router: Pick<CallRouter, 'execute'>;
-  readonly status: () => Pick<NodeStatus, 'cluster' | 'feature_level' | 'backup_places'>;
+  readonly status: () => Pick<NodeStatus, 'cluster' | 'backup_places'>;
 }
 
 export async function recordBackup(
   { record, place, requestKey }: Extract<NodeTask, { type: 'recordBackup' }>,
   deps: RecordDeps,
 ): Promise<Result> {
-  const { cluster, feature_level } = deps.status();
-  if (feature_level < BACKUPS_LEVEL) return needsLevel('recording a backup', BACKUPS_LEVEL);
+  const { cluster } = deps.status();
   if (record.cluster !== cluster)
     return {
       reason: 'conflict',
@@ -46,7 +43,6 @@ export async function recordBackup(
     return (
       (await propose({ type: 'recordBackup', value: JSON.stringify(record) }, requestKey, deps)) ?? done()
     );
-  if (feature_level < BACKUP_PLACES_LEVEL) return needsLevel('recording a backup place', BACKUP_PLACES_LEVEL);
   const { name, scheduled: isScheduled, checked } = place;
   const value = JSON.stringify({ ...record, checked });
   const answer = await propose(
@@ -67,8 +63,6 @@ export async function retireBackupPlace(
   { name, requestKey }: Extract<NodeTask, { type: 'retireBackupPlace' }>,
   deps: RecordDeps,
 ): Promise<Result> {
-  if (deps.status().feature_level < BACKUP_PLACES_LEVEL)
-    return needsLevel('retiring a backup place', BACKUP_PLACES_LEVEL);
   if (hasPlace(name, deps))
     return (await propose({ type: 'retireBackupPlace', place: name }, requestKey, deps)) ?? done();
   return {
@@ -78,12 +72,7 @@ export async function retireBackupPlace(
 }
 
 function hasPlace(name: string, { status }: RecordDeps): boolean {
-  return status().backup_places?.some((place) => place.name === name) ?? false;
-}
-
-function needsLevel(action: string, level: number): Problem {
-  const message = `${action} needs feature level ${level}: upgrade all nodes, and see metadctl status`;
-  return { reason: 'conflict', message };
+  return status().backup_places.some((place) => place.name === name);
 }
 
 /** Returns null if the command was applied now, and otherwise the response. */
@@ -104,7 +93,7 @@ function done(): Result {
 
 /** Returns the records as the status has them. `now` is the cluster's time, and `cluster` the cluster's id. */
 export function readBackupRecords(
-  stored: Pick<StateView, 'setting' | 'settings' | 'featureLevel'>,
+  stored: Pick<StateView, 'setting' | 'settings'>,
   now: number,
   cluster: string | null,
 ): BackupRecords {
@@ -129,7 +118,7 @@ export function readBackupRecords(
   });
   return {
     last_backup: last === undefined ? null : read(JSON.parse(last)).backup,
-    backup_places: stored.featureLevel() < BACKUP_PLACES_LEVEL ? null : places,
+    backup_places: places,
   };
 }
 
@@ -159,7 +148,7 @@ export function sampleBackupRecords(
     '1 if regular backups are expected in this place (a folder or bucket prefix), and the last one is older than twice the backup interval or was taken before the cluster was restored.',
     ['place'],
   );
-  for (const place of places ?? []) {
+  for (const place of places) {
     timestamp.set({ place: place.name }, Date.parse(place.time) / 1000);
     overdue.set({ place: place.name }, Number(place.overdue));
   }

@@ -303,8 +303,7 @@ function compareRoute(app: PortApp, run: RunTask): void {
     path: '/compare',
     operationId: 'compareRows',
     tags: ['members'],
-    summary:
-      'Check that all nodes have the same data. Does not create a data version. Requires feature level 6',
+    summary: 'Check that all nodes have the same data. Does not create a data version',
     ...needs(['membership']),
     request: { body: jsonBody(body, { required: false }) },
     'x-max-body-values': FEW_VALUES,

@@ -268,10 +268,7 @@ const TYPED = {
   ),
   backup_places: z
     .array(BACKUP_PLACE)
-    .nullable()
-    .describe(
-      'The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6',
-    ),
+    .describe('The last backup in each place (folder or bucket prefix), by name'),
   comparison: COMPARISON.nullable().describe(
     "The last consistency check of the nodes' data since this node started",
   ),

@@ -118,8 +118,7 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     ...common,
     method: 'post',
     operationId: 'recordBackup',
-    summary:
-      'Record that a backup is safely stored. Does not create a data version. Requires feature level 5',
+    summary: 'Record that a backup is safely stored. Does not create a data version',
     ...needs(['backup']),
     request: { headers, body: jsonBody(NEW_BACKUP) },
     'x-max-body-values': FEW_VALUES,
