@@ -4,6 +4,8 @@ import { useCluster } from '../harness/cluster.ts';
 import { send } from '../harness/http.ts';
 import { decoded, keySetOf, tokenFrom, verified } from '../harness/identity-verifier.ts';
 import { metadctl } from '../harness/metadctl.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../harness/previous-release.ts';
+import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -96,9 +98,13 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
     for (const id of VOTERS) await cluster.kill9(id);
   });
 
-  test('a state that feature level 3 left in the future recovers, after a restart and after a restore', async () => {
+  test('a state that feature level 3 left in the future recovers, after a restart and after a restore', {
+    ...skipFor(whyNoPreviousRelease()),
+    timeout: 900_000,
+  }, async () => {
     clocks.set(ALONE, DAY_S);
     await cluster.add(ALONE);
+    cluster.install(ALONE, buildPreviousRelease().metad);
     await cluster.start(ALONE, '--max_feature_level', '3');
     await setUpIdentity(ALONE);
     expect(await daysAhead(ALONE)).toBe(1);
@@ -106,6 +112,7 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
     expect(await metadctl('backup', backup, ...cluster.endpoints(ALONE))).toMatchObject({ code: 0 });
     await cluster.stop(ALONE);
     clocks.set(ALONE, 0);
+    cluster.install(ALONE, METAD);
     await cluster.start(ALONE);
     await expectRightTime(ALONE);
 

@@ -7,8 +7,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { syncFile } from '../../packages/kv-store/src/files/durable-file.ts';
 import { isLong, SEED } from '../effort.ts';
 import { Cluster } from '../harness/cluster.ts';
-import { buildRelease } from '../harness/earlier-releases.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../harness/metadctl.ts';
+import { buildPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { readWal, WAL_HEADER_BYTES } from '../simulation/wal-file.ts';
@@ -38,16 +38,15 @@ class Outage {
     });
   }
 
-  async add(id: number, fileSystem: FileSystem, metad = METAD): Promise<void> {
+  async add(id: number, fileSystem: FileSystem): Promise<void> {
     await this.cluster.add(id, '--disk_reserve', '0');
-    this.cluster.install(id, metad);
     this.power.attach(id, fileSystem);
   }
 
   /** With `random`, the power fails during another write, and unsynced pages reach the disk in any order. */
-  async cause(fileSystem: FileSystem, random?: Random, metad = METAD): Promise<this> {
+  async cause(fileSystem: FileSystem, random?: Random): Promise<this> {
     const { cluster } = this;
-    for (const id of [1, 2, 3]) await this.add(id, fileSystem, metad);
+    for (const id of [1, 2, 3]) await this.add(id, fileSystem);
     await cluster.form(3);
     await cluster.kill9(3);
     // A clean stop moves the first entries into log.db, so that a flip in that file can hit rows.
@@ -230,11 +229,6 @@ describe('a damaged log after a power cut', { ...skipFor(whyNoPowerLoss()), time
     });
   }
 
-  test('0.8.0 fails that test', LONG_ONLY, async () => {
-    const outage = await new Outage().cause('ext4', undefined, buildRelease('0.8.0'));
-    await expect(flipBits(outage, new Random(SEED), 1)).rejects.toThrow('silently lost writes');
-  });
-
   test('the intact voter keeps all writes, whether or not the damage is detected', async () => {
     const outage = await new Outage().cause('xfs');
     const { cluster } = outage;
@@ -286,20 +280,24 @@ describe('a damaged log after a power cut', { ...skipFor(whyNoPowerLoss()), time
     expect(await outage.restoreFrom(1, { isDamaged: true })).toEqual(outage.acknowledged.slice(-1));
   });
 
-  test('0.8.0 and this release open the logs that the other has left in a power cut', LONG_ONLY, async () => {
-    const outage = new Outage();
-    const { cluster } = outage;
-    const random = new Random(SEED);
-    const released = buildRelease('0.8.0');
-    await outage.add(1, 'ext4');
-    for (const metad of [released, METAD, released, METAD]) {
-      cluster.install(1, metad);
-      await cluster.start(1, '--max_feature_level', '8');
-      expect(await outage.lostWrites(1)).toEqual([]);
-      await outage.write(1);
-      await outage.power.cut([1], random);
-    }
-    outage.flip(1, WAL, WAL_HEADER_BYTES);
-    expect(await outage.tryStart(1)).toMatch(REFUSAL);
-  });
+  test(
+    'the previous release and this one open the logs that the other has left in a power cut',
+    LONG_ONLY,
+    async () => {
+      const outage = new Outage();
+      const { cluster } = outage;
+      const random = new Random(SEED);
+      const released = buildPreviousRelease().metad;
+      await outage.add(1, 'ext4');
+      for (const metad of [released, METAD, released, METAD]) {
+        cluster.install(1, metad);
+        await cluster.start(1, '--max_feature_level', '9');
+        expect(await outage.lostWrites(1)).toEqual([]);
+        await outage.write(1);
+        await outage.power.cut([1], random);
+      }
+      outage.flip(1, WAL, WAL_HEADER_BYTES);
+      expect(await outage.tryStart(1)).toMatch(REFUSAL);
+    },
+  );
 });

@@ -12,7 +12,7 @@ const USAGE = `usage: npm run faults -- [--waits | --guests | --leaders | --mixe
                without it, clients write and read the same keys, and their history must be linearizable
   --guests     let guests poll, read, stream and boot while nodes lag and fail; none may go back in time
   --leaders    kill the leader in each round; no request to another node may fail or be applied twice
-  --mixed      run half of the nodes on the last release: first two voters, then a voter and the learner
+  --mixed      run half of the nodes on the previous release: first two voters, then a voter and the learner
   --rounds N   number of faults (default: 50)
   --seed N     determines the faults (default: random)
   --help       print this text`;

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { FAULT_ROUNDS, isShortPass, SEED } from '../effort.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../harness/comparison.ts';
-import { buildRelease, RELEASES, type Release, whyNoReleases } from '../harness/earlier-releases.ts';
+import { buildPreviousRelease, PREVIOUS_RELEASE, whyNoPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
@@ -13,10 +13,9 @@ import { untilHighestLevel } from './feature-level.ts';
 import { KillLoop } from './kill-loop.ts';
 import { LEARNER } from './load/learner-guests.ts';
 
-// The kill loop in the middle of a rolling upgrade: two of its four nodes run the last release. Runs in the short pass,
+// The kill loop in the middle of a rolling upgrade: two of its four nodes run the previous release. Runs in the short pass,
 // and by `npm run faults -- --mixed`.
 
-const LAST = Object.keys(RELEASES).at(-1) as Release;
 /** These voters keep their release in both halves. */
 const [EARLIER, CURRENT] = [1, 3];
 const HALVES: readonly { name: string; earlier: number[]; without: Fault[] }[] = [
@@ -66,40 +65,47 @@ async function sendSnapshot(
 }
 
 for (const { name, earlier, without } of halves) {
-  describe(`with ${name} of ${LAST}`, skipFor(rounds > 0 ? whyNoReleases() : LONG_RUN), () => {
-    beforeAll(() => void buildRelease(LAST), BUILD_LIMIT_MS);
-    const started = useFaultyCluster(() => new Map(earlier.map((id) => [id, buildRelease(LAST)])));
+  describe(
+    `with ${name} of ${PREVIOUS_RELEASE.version}`,
+    skipFor(rounds > 0 ? whyNoPreviousRelease() : LONG_RUN),
+    () => {
+      beforeAll(() => void buildPreviousRelease(), BUILD_LIMIT_MS);
+      const started = useFaultyCluster(
+        () => new Map(earlier.map((id) => [id, buildPreviousRelease().metad])),
+      );
 
-    test(`${rounds} rounds of faults under load, seed ${seed}`, {
-      timeout: rounds * ROUND_LIMIT_MS,
-    }, async () => {
-      const options = started();
-      const { cluster, kinds } = options;
-      const loop = new KillLoop({
-        ...options,
-        rounds,
-        seed,
-        kinds: kinds.filter((kind) => !without.includes(kind)),
-        // The releases lead in turn. In two of four rounds, the leader first sends a snapshot to the other release.
-        beforeFault: async (round) => {
-          const [from, to] = round % 2 === 1 ? [EARLIER, CURRENT] : [CURRENT, EARLIER];
-          do await lead(cluster, from);
-          while ((round - 1) % 4 < 2 && !(await sendSnapshot(options, { from, to })));
-        },
+      test(`${rounds} rounds of faults under load, seed ${seed}`, {
+        timeout: rounds * ROUND_LIMIT_MS,
+      }, async () => {
+        const options = started();
+        const { cluster, kinds } = options;
+        const loop = new KillLoop({
+          ...options,
+          rounds,
+          seed,
+          kinds: kinds.filter((kind) => !without.includes(kind)),
+          // The releases lead in turn. In two of four rounds, the leader first sends a snapshot to the other release.
+          beforeFault: async (round) => {
+            const [from, to] = round % 2 === 1 ? [EARLIER, CURRENT] : [CURRENT, EARLIER];
+            do await lead(cluster, from);
+            while ((round - 1) % 4 < 2 && !(await sendSnapshot(options, { from, to })));
+          },
+        });
+        const tally = await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
+        expect(tally.rounds).toBe(rounds);
+        expect(tally.errors).toEqual([]);
+        const { Ok: previous } = await cluster.metrics(EARLIER);
+        expect(previous).toMatchObject({ release: PREVIOUS_RELEASE.version });
+        expect((await cluster.metrics(CURRENT)).Ok.feature_level).toBe(previous.max_feature_level);
+        for (const id of earlier) {
+          const nodes = id === LEARNER ? options.guests.cluster : cluster;
+          await nodes.stop(id);
+          nodes.install(id, METAD);
+          await nodes.start(id);
+        }
+        await untilHighestLevel(cluster);
+        await expectNoFalseAlarm(cluster);
       });
-      const tally = await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
-      expect(tally.rounds).toBe(rounds);
-      expect(tally.errors).toEqual([]);
-      expect((await cluster.metrics(EARLIER)).Ok.max_feature_level).toBe(RELEASES[LAST].level);
-      expect((await cluster.metrics(CURRENT)).Ok.feature_level).toBe(RELEASES[LAST].level);
-      for (const id of earlier) {
-        const nodes = id === LEARNER ? options.guests.cluster : cluster;
-        await nodes.stop(id);
-        nodes.install(id, METAD);
-        await nodes.start(id);
-      }
-      await untilHighestLevel(cluster);
-      await expectNoFalseAlarm(cluster);
-    });
-  });
+    },
+  );
 }

@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest';
 import { isLong, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
-import { whyNoReleases } from '../harness/earlier-releases.ts';
 import { metadctl } from '../harness/metadctl.ts';
+import { whyNoPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { SLOW_CAUSES, whyNoSlowDisks } from './causes/slow-nodes.ts';
-import { FaultySite, LEARNER, type Releases, VOTERS } from './guests/site.ts';
+import { FaultySite, LEARNER, VOTERS } from './guests/site.ts';
 import { serverAt, slowNodesIn } from './slow/observations.ts';
 import { TenantGuests } from './slow/tenant-guests.ts';
 import { slowCause } from './slow/voters.ts';
@@ -83,13 +83,13 @@ async function suffer(
 function story(
   name: string,
   skipReason: string | null,
-  releases: Releases,
+  options: { readonly isPrevious?: boolean },
   play: (stage: Stage) => Promise<void>,
 ): void {
   describe(name, skipFor(skipReason), () => {
     const cluster = useCluster();
     test(`health reports the node that guests leave, with the seed ${SEED}`, TIMEOUT, async () => {
-      await using site = new FaultySite(cluster, releases);
+      await using site = new FaultySite(cluster, options);
       await site.open();
       const guests = new TenantGuests(site);
       await guests.connect(await site.startRelay(cluster.ids));
@@ -113,8 +113,8 @@ story('across a restore', isLong ? obstacle : LONG_RUN, {}, async (stage) => {
 
 story(
   'in a rolling upgrade',
-  isLong ? (obstacle ?? whyNoReleases()) : LONG_RUN,
-  { nodes: '0.8.0' },
+  isLong ? (obstacle ?? whyNoPreviousRelease()) : LONG_RUN,
+  { isPrevious: true },
   async (stage) => {
     const {
       site: { cluster },

@@ -47,7 +47,6 @@ beforeAll(async () => {
   await addVoter(1, oldAuthority, OLD_TOKEN);
   await cluster.start(1);
   const manage = cluster.client([1]);
-  await waitUntil(async () => (await manage.cluster.status()).feature_level >= 4, 'feature level 4');
   await manage.hosts.put('web', { addresses: [GUEST] });
   ({ invitation } = await manage.cluster.invite({ uses: null }));
 });
@@ -109,7 +108,6 @@ test('after a restore, a learner says why it has no link', async () => {
 
 test('the restored cluster has only new invitations, and they need an empty directory', async () => {
   const { cluster: api } = cluster.client([2]);
-  await waitUntil(async () => (await api.status()).feature_level >= 4, 'feature level 4');
   expect(await api.invitations()).toEqual([]);
   const made = await api.invite();
   await cluster.addInvited(LATE, made.invitation);

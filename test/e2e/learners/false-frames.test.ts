@@ -35,7 +35,6 @@ let before: Awaited<ReturnType<typeof stateOfVoters>>;
 beforeAll(async () => {
   cluster.useToken(TOKEN);
   await cluster.form(3, '--cluster_token', TOKEN, '--manage_token', TOKEN, '--election_timeout', '1m');
-  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 4, 'feature level 4');
   await cluster.manage(1, 'PUT', '/v1/hosts/web', { addresses: ['10.0.0.5'] });
   invitation = await waitUntil(async () => {
     const made = await manage().cluster.invite({ uses: null });

@@ -38,7 +38,6 @@ async function refusal(invitation: string): Promise<string> {
 beforeAll(async () => {
   cluster.useToken(TOKEN);
   await cluster.form(3, '--cluster_token', TOKEN, '--manage_token', TOKEN);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 4, 'feature level 4');
   await cluster.manage(1, 'PUT', '/v1/hosts/web', { addresses: [GUEST], data: { role: 'web' } });
 });
 

@@ -22,7 +22,6 @@ async function ok(line: string, node = 1): Promise<string> {
 
 beforeAll(async () => {
   await cluster.form(1);
-  await waitUntil(async () => (await status()).feature_level >= 4, 'feature level 4');
 });
 
 let invitation = '';

@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
-import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { json } from '../../harness/http.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
@@ -108,7 +108,7 @@ describe.for([
       };
       await expectNothingOld();
       await cluster.kill9(...plan.crashed);
-      // A node that began to join with release 0.9.0 has no mark.
+      // The data directory of a node that began to join with release 0.9.0 has no mark.
       for (const id of round === 0 ? plan.crashed : [])
         rmSync(join(cluster.node(id).dataDir, 'joining.txt'), { force: true });
       for (const id of plan.crashed) cluster.launch(id);
@@ -130,13 +130,13 @@ describe.for([
   });
 });
 
-describe('a directory of release 0.9.0', () => {
+describe('a directory of the previous release', () => {
   const cluster = useCluster();
   test('lets guests boot without a quorum directly after the upgrade', {
-    ...skipFor(whyNoReleases()),
+    ...skipFor(whyNoPreviousRelease()),
     timeout: 900_000,
   }, async () => {
-    for (const id of [1, 2]) cluster.install(id, buildRelease('0.9.0'));
+    for (const id of [1, 2]) cluster.install(id, buildPreviousRelease().metad);
     await cluster.form(2);
     await cluster.client().hosts.put('web', { addresses: [GUEST], cloudInit: { 'user-data': '#!boot' } });
     await cluster.converged();

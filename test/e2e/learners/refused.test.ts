@@ -1,14 +1,10 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { json } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
-import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
 
 // What real learners serve and say when they are copied, removed, and restarted without a quorum. The tests build on each other.
 
@@ -51,8 +47,6 @@ async function copy(from: number, to: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  // Release 0.4.0 must be able to open a learner's directory.
-  for (const id of VOTERS) await cluster.add(id, '--max_feature_level', '4');
   await cluster.form(3);
   await manage().hosts.put('web', { addresses: [GUEST], data: { secret: 'old' } });
   for (const name of [FIRST, REMOVED]) {
@@ -125,19 +119,6 @@ test('a learner whose old links are still open, as after a power failure, is not
   expect(cluster.process(REBOOTED).log).not.toContain('refuses');
   await cluster.kill9(FIRST);
 });
-
-test(
-  'release 0.4.0 opens a directory with a refusal',
-  skipFor(isLong ? whyNoReleases() : LONG_RUN),
-  async () => {
-    expect(isStored(REMOVED)).toBe(true);
-    cluster.install(REMOVED, buildRelease('0.4.0'));
-    cluster.launch(REMOVED);
-    await refusalOf(REMOVED, 'the invitation \\w+ is used up');
-    await cluster.stop(REMOVED);
-    cluster.install(REMOVED, METAD);
-  },
-);
 
 test('an admission ends the refusal, and leave_on_stop says how long a return is possible', async () => {
   const { invitation, expires } = await manage().cluster.invite();

@@ -8,7 +8,6 @@ import { send } from '../../harness/http.ts';
 import { askToken, keySetOf, tokenFrom, verified } from '../../harness/identity-verifier.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { FLAGS, OWN, tokenRequests } from '../../harness/token-requests.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
 import { TestLearner } from './test-learner.ts';
 import { stateOfVoters } from './voter-state.ts';
 
@@ -38,17 +37,7 @@ const reportsText = async () => (await cluster.manage(1, 'GET', '/v1/reports')).
 
 beforeAll(async () => {
   cluster.useToken(OWN);
-  await cluster.form(1, ...FLAGS, '--max_feature_level', '3');
-});
-
-test('an invitation needs feature level 4', async () => {
-  await expect(manage().cluster.invite()).rejects.toThrow(
-    'invitations need feature level 4: upgrade all nodes',
-  );
-  await cluster.stop(1);
-  await cluster.start(1, ...FLAGS);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 4, 'feature level 4');
-  expect(await manage().cluster.invitations()).toEqual([]);
+  await cluster.form(1, ...FLAGS);
 });
 
 test('only an admin makes and revokes invitations', async () => {

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
 import { Wiretap } from '../../harness/wiretap.ts';
 import { readInvitation } from './test-learner.ts';
 
@@ -26,7 +25,6 @@ afterAll(() => wiretap.close());
 beforeAll(async () => {
   cluster.useToken(TOKEN);
   await wiretap.form(cluster, () => ['--cluster_token', TOKEN, '--manage_token', TOKEN]);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 4, 'feature level 4');
   await manage().hosts.put('web', { addresses: [GUEST], data: { password: 'before-the-join' } });
   ({ invitation } = await manage().cluster.invite());
   await cluster.addInvited(LEARNER, invitation);

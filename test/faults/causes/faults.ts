@@ -33,7 +33,7 @@ export function keepsMajority(name: Fault): boolean {
 const MAX_START_MS = 800;
 /** A slow fault lasts this much longer than the others, so that it often includes a leadership transfer. */
 const MIN_SLOW_MS = 7_000;
-/** Nodes of 0.8.0 cannot elect a leader if a few syncs take longer than the election timeout. */
+/** The few syncs of an election still fit in the election timeout. */
 const ELECTION_SYNC_MS = 300;
 
 export interface FaultOptions {

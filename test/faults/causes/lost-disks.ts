@@ -39,8 +39,7 @@ export async function setBackDisk(cluster: Cluster, id: number): Promise<void> {
   cpSync(copy, dataDir, { recursive: true });
   rmSync(copy, { recursive: true });
   cluster.launch(id);
-  // The node may run release 0.8.0, which uses the second wording.
-  await reports(cluster, id, /quarantined, because its disk was (rolled back|set back in time)/);
+  await reports(cluster, id, /quarantined, because its disk was rolled back/);
   await cluster.kill9(id);
   empty(dataDir);
   cluster.launch(id);

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../../harness/cluster.ts';
-import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
 import { addGateways, buildFleet, GuestFleet } from '../../harness/guest-fleet.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { buildPreviousRelease } from '../../harness/previous-release.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { PeerNetwork } from '../causes/peer-network.ts';
@@ -15,12 +15,6 @@ export const VOTERS = [1, 2, 3];
 export const LEARNER = 4;
 export const TENANTS = ['red', 'blue'];
 
-/** Default: the current sources. */
-export interface Releases {
-  readonly nodes?: Release;
-  readonly gateway?: Release;
-}
-
 /** Three voters and a learner whose links can fail, and real relays. */
 export class FaultySite implements AsyncDisposable {
   readonly cluster: Cluster;
@@ -28,21 +22,22 @@ export class FaultySite implements AsyncDisposable {
   readonly slow: SlowNodes;
   /** Writes avoid this node. Guests don't. */
   slowNode: number | null = null;
-  readonly #releases: Releases;
+  /** Whether the nodes start with the previous release. */
+  readonly #isPrevious: boolean;
   readonly #addresses = new Map<number, string>();
   readonly #relays: GuestFleet[] = [];
   #gateway = { program: '', ca: '', keys: [] as string[] };
 
-  constructor(cluster: Cluster, releases: Releases = {}) {
+  constructor(cluster: Cluster, { isPrevious = false } = {}) {
     this.cluster = cluster;
     this.slow = new SlowNodes(cluster, this.network, [...VOTERS, LEARNER]);
-    this.#releases = releases;
+    this.#isPrevious = isPrevious;
   }
 
   /** `flagsOf` returns further flags for all starts of a node. */
   async open(flagsOf: (id: number) => readonly string[] = () => []): Promise<void> {
     const { cluster } = this;
-    const program = await buildFleet(this.#releases.gateway);
+    const program = await buildFleet();
     const tls = await writeManageCertificate(cluster.scratch('tls'));
     for (const id of [...VOTERS, LEARNER]) {
       const [port = 0] = await cluster.ports(1);
@@ -50,7 +45,7 @@ export class FaultySite implements AsyncDisposable {
       const flags = ['--advertise_cluster', `127.0.0.1:${port}`, '--trusted_proxies', '127.0.0.1'];
       const { ports } = await cluster.add(id, ...tls.flags, ...flags, ...flagsOf(id));
       await this.network.route(id, port, ports.cluster);
-      if (this.#releases.nodes) cluster.install(id, buildRelease(this.#releases.nodes));
+      if (this.#isPrevious) cluster.install(id, buildPreviousRelease().metad);
     }
     await this.#found();
     await this.#join(LEARNER);
