@@ -1,7 +1,6 @@
 import { toBase64 } from '#platform';
 import type { NoAnswer, NodeAnswer } from './exchange.ts';
 import { finalKind, MetadError } from './metad-error.ts';
-import { detailsInText } from './older-nodes.ts';
 import { type ProblemBody, type ProblemDetails, readDetails, type Warned } from './problem-details.ts';
 
 /** The content of a path: one value, or a tree of values by name. */
@@ -124,16 +123,12 @@ export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
 
 export function problemDetailsOf(answer: NodeAnswer): ProblemDetails | null {
   const body: { readonly [name in keyof ProblemBody]?: unknown } = Object(documentOf(answer));
-  return detailsOf(messageOf(answer) ?? '', body.details);
+  return readDetails(body.details);
 }
 
-function detailsOf(message: string, sent: unknown): ProblemDetails | null {
-  return readDetails(sent) ?? detailsInText(message);
-}
-
-/** Returns the details of each warning. `sent` is the list of details that came with the warnings; older nodes send none. */
+/** Returns the details of each warning. `sent` is the list of details that came with the warnings. */
 export function warningDetailsOf(warnings: readonly string[], sent: unknown): Pick<Warned, 'warningDetails'> {
-  const warningDetails = warnings.map((warning, i) => detailsOf(warning, Object(sent)[i]));
+  const warningDetails = warnings.map((_, i) => readDetails(Object(sent)[i]));
   return warningDetails.some((one) => one !== null) ? { warningDetails } : {};
 }
 

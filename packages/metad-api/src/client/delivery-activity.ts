@@ -7,7 +7,6 @@ import { isList, isRecord } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import { isHost } from './managed-hosts.ts';
-import { MetadError } from './metad-error.ts';
 
 /** The number of hosts and ranges, in all and by network. */
 export interface FleetCounts {
@@ -132,9 +131,7 @@ export class Fleet {
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
     const target = targetOf('/v1', route, { ...query, consistency: checkOptions(options).consistency });
-    const { document, version } = await this.#calls.read(target, options);
-    if (document !== null) return document;
-    throw new MetadError('notFound', `this node has no /v1/${route}; upgrade it`, { status: 404, version });
+    return (await this.#calls.read(target, options)).document;
   }
 }
 

@@ -7,6 +7,7 @@ import { expectDocument, type ManageCalls, type ManageReadOptions } from './mana
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import type { NotEnrolled } from './not-enrolled.ts';
+import { unsupported } from './releases.ts';
 
 // Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
 // metadata ports, and the node that is queried collects the logs of all members. This file has the client's side of
@@ -291,7 +292,9 @@ export class Audience {
   async requests(given: RequestOptions = {}): Promise<GuestRequests> {
     const { host, address, unknown, limit, ...options } = checkOptions(given, { unknown: FLAG });
     const query = { host, address, unknown: unknown ? 'true' : undefined, limit };
-    const { document } = await this.#read('requests', '/', query, options);
+    const { document, version } = await this.#read('requests', '/', query, options);
+    if (document === null && host !== undefined)
+      throw new MetadError('notFound', `there is no host ${JSON.stringify(host)}`, { status: 404, version });
     return expectDocument(document, isRequests, 'a list of requests');
   }
 
@@ -320,26 +323,14 @@ export class Audience {
       options,
     );
     const rollout = expectDocument(document, isRollout, 'a rollout');
-    // An older node ignores the parameter, and would pass hosts that were only sent the version.
-    if (!applied || rollout.counts.applied !== undefined) return rollout;
-    throw new MetadError(
-      'invalid',
-      "this node can't tell which hosts have applied the change; upgrade it, or use a voter that runs a later release",
-    );
+    // A node that ignored the parameter would pass hosts that were only sent the version.
+    if (applied && rollout.counts.applied === undefined) throw unsupported('the option applied');
+    return rollout;
   }
 
-  async #read(route: string, path: string, query: Query, options: ManageReadOptions) {
+  #read(route: string, path: string, query: Query, options: ManageReadOptions) {
     const target = targetOf(`/v1/${route}`, path, { ...query, consistency: options.consistency });
-    const answer = await this.#calls.read(target, options).catch((error: unknown) => {
-      const isMissing = error instanceof MetadError && error.status === 404;
-      throw isMissing
-        ? new MetadError('notFound', `this node has no /v1/${route}; upgrade it`, { status: 404 })
-        : error;
-    });
-    if (answer.document !== null) return answer;
-    // This 404 has a version, so the route exists, and the host is missing. The 404 for a missing route has none.
-    const message = `there is no host ${JSON.stringify(query.host)}`;
-    throw new MetadError('notFound', message, { status: 404, version: answer.version });
+    return this.#calls.read(target, options);
   }
 }
 

@@ -172,7 +172,7 @@ export interface Explanation {
 
 /** A page of the leaves of a tree. */
 export interface LeafPage {
-  /** Confirms the parameter `hidden=true`, which nodes up to release 0.8.0 ignore. */
+  /** Confirms the parameter `hidden=true`. */
   readonly includesHidden?: true;
   readonly leaves: Readonly<Record<string, string>>;
   readonly cursor: string | null;

@@ -91,7 +91,6 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
     timeLimitMs: WAIT_SECONDS * 1000 + ATTEMPT_MS,
   };
   const limits = { deadlineMs: Number.POSITIVE_INFINITY, patienceMs: READ_PATIENCE_MS };
-  const olderNodes = new Set<RingNode>();
   const hopeless = new Set<RingNode>();
   for (let failures = 1; ; failures += 1) {
     await connection.resolveNames();
@@ -101,8 +100,6 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
     if (outcome.type === 'refused') throw outcome.error;
     if (outcome.isPermanent) connection.giveUp(attempt.node, outcome.reason, hopeless);
     if (isIdleClose(attempt)) continue;
-    if (lacksRoute(attempt) && olderNodes.add(attempt.node).size >= connection.size)
-      throw new MetadError('notFound', 'no node supports /v1/changes; upgrade the nodes', { status: 404 });
     connection.moveOn(attempt);
     const retryMs = Math.round(connection.pauseMs(failures));
     onFailure?.({ ...placeOf(attempt.node), reason: outcome.reason, retryMs });
@@ -110,15 +107,9 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
   }
 }
 
-function classify(attempt: Attempt): AttemptResult<ChangePage> {
-  const { result } = attempt;
+function classify({ result }: Attempt): AttemptResult<ChangePage> {
   if (result.type === 'failed') return unanswered(result);
-  if (lacksRoute(attempt)) return refuseMetadataPort(result) ?? unusable('has no /v1/changes; upgrade it');
-  if (result.status !== 200) return classifyProblem(result);
+  if (result.status !== 200) return refuseMetadataPort(result) ?? classifyProblem(result);
   const document = documentOf(result);
   return isChangePage(document) ? done(document) : unusable('sent a body that is not a page of changes');
-}
-
-function lacksRoute({ result }: Attempt): boolean {
-  return result.type === 'answer' && result.status === 404;
 }

@@ -34,7 +34,6 @@ export type {
   StateFilter,
 } from './delivery-states.ts';
 export type { DriveState, HostCondition, HostVm, RebootState } from './delivery-vms.ts';
-export type { ManagedGateway, SilentNode } from './deprecated.ts';
 export type {
   AccessRule,
   Batch,

@@ -30,6 +30,7 @@ import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { type FollowEvent, type FollowOptions, follow } from './follow.ts';
 import { MetadError } from './metad-error.ts';
 import type { Warned } from './problem-details.ts';
+import { unsupported } from './releases.ts';
 import { type WatchOptions, type WatchSettings, watch } from './watch.ts';
 
 /** How long a node may take to copy a large state before it responds. */
@@ -259,7 +260,7 @@ export class ManageCalls {
   /**
    * Sends a request whose response is JSON without a version of the state, such as a request to `/v1/cluster`. It first
    * looks for a current node, for two reasons. A stale node would serve a read from its outdated view. And a change must not
-   * be sent to a hung node, which could apply it on waking up: nodes up to release 0.9.0 ignore its idempotency key.
+   * be sent to a hung node, which could apply it on waking up.
    */
   async ask(
     {
@@ -426,12 +427,16 @@ export function expectState({ version, document }: ReadAnswer): MetadataState {
   return { found: true, value: expectDocument(document, isManagedValue, 'a tree of strings'), version };
 }
 
-/** Throws when the document does not have the expected shape. Another attempt would get the same document. */
+/**
+ * Throws when the document does not have the expected shape. Another attempt would get the same document. A null document
+ * stands for status 404, which here means that the node does not have the route.
+ */
 export function expectDocument<T>(
   document: unknown,
   isExpected: (document: unknown) => document is T,
   expected: string,
 ): T {
   if (isExpected(document)) return document;
+  if (document === null) throw unsupported(`requests for ${expected}`);
   throw new MetadError('unavailable', `unexpected response: the body is not ${expected}`);
 }

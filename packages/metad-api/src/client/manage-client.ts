@@ -90,8 +90,7 @@ export interface ErasePreview {
   readonly present: boolean;
   /**
    * The hidden values at or below the path. A value is hidden while there are values below it, as `/a` is while `/a/b`
-   * exists. `erased` says whether `erase` would remove them too: it does if the cluster's feature level is 4 or higher.
-   * Absent if there are no hidden values.
+   * exists. `erased` says whether `erase` would remove them too. Absent if there are no hidden values.
    */
   readonly hidden?: { readonly count: number; readonly erased: boolean };
 }
@@ -185,8 +184,7 @@ export class MetadManageClient {
    * space) instead of the default network.
    */
   async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {
-    // This read only checks that the cluster knows networks: it fails below feature level 3. A node of release 0.2.0
-    // would ignore the network, and change the mappings of the default one.
+    // This read fails at a node that does not know networks, and would change the mappings of the default network instead.
     await this.clients.page({ ...checkOptions(options), pageSize: 1 });
     return new ManagedTree(this.#calls, 'mapping', check('the network', network, TEXT));
   }

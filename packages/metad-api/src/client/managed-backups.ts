@@ -62,8 +62,7 @@ export class ManagedBackups {
 
   /**
    * Records in the cluster that a backup has been stored successfully. `place` identifies the destination, which is a
-   * folder or a bucket prefix. The call does not increase the data version. Needs the scope `backup`, and feature level
-   * 5 (6 if you pass `place`).
+   * folder or a bucket prefix. The call does not increase the data version. Needs the scope `backup`.
    */
   async recordBackup(
     record: BackupRecord & { readonly place?: PlaceOfBackup | undefined },
@@ -87,13 +86,12 @@ export class ManagedBackups {
   }
 }
 
-type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>> &
-  Pick<ClusterStatus, 'backup_places'> & {
-    /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
-    readonly now: string | null;
-    /** Set while members have different data, and nobody has decided which are right. */
-    readonly disputed?: true;
-  };
+type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup' | 'backup_places'>> & {
+  /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
+  readonly now: string | null;
+  /** Set while members have different data, and nobody has decided which are right. */
+  readonly disputed?: true;
+};
 
 function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {
   return isRecord(document) && isRecord(document.Ok) && 'last_backup' in document.Ok;

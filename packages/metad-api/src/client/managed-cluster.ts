@@ -7,6 +7,7 @@ import { segmentOf, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls } from './manage-call.ts';
 import { ManagedBackups } from './managed-backups.ts';
 import { MetadError } from './metad-error.ts';
+import { isTooOld, OLDEST_RELEASE, UPGRADE_STEP } from './releases.ts';
 
 /** Longer than the nodes take for any change of the members. */
 const CHANGE_TIMEOUT_MS = 45_000;
@@ -109,13 +110,16 @@ export class ManagedCluster extends ManagedBackups {
     this.#calls = calls;
   }
 
-  /** Reads the status of one node. With several endpoints, the client prefers a node that is in contact with the leader. */
+  /**
+   * Reads the status of one node. With several endpoints, the client prefers a node that is in contact with the leader.
+   * Fails with `invalid` if the node runs a release that is too old for this client.
+   */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     const document = await this.#calls.ask(
       { method: 'GET', target: '/v1/cluster/status', knowledgeOf },
       options,
     );
-    return expectDocument(document, isStatusAnswer, 'the status of a node').Ok;
+    return expectSupported(expectDocument(document, isStatusAnswer, 'the status of a node').Ok);
   }
 
   /** Reads the status of one node, and of all members that this node can reach. */
@@ -127,7 +131,7 @@ export class ManagedCluster extends ManagedBackups {
       options,
     );
     const [asked, ...others] = expectDocument(document, isStatusList, 'a list of members').Ok;
-    return { asked, others };
+    return { asked: expectSupported(asked), others };
   }
 
   /** Reads the metrics of one node, in the text format of Prometheus. */
@@ -283,6 +287,14 @@ export class ManagedCluster extends ManagedBackups {
       attemptTimeoutMs: CHANGE_TIMEOUT_MS,
     });
   }
+}
+
+function expectSupported(status: ClusterStatus): ClusterStatus {
+  if (!isTooOld(status.release)) return status;
+  throw new MetadError(
+    'invalid',
+    `node ${status.id} runs a release older than ${OLDEST_RELEASE}; ${UPGRADE_STEP}`,
+  );
 }
 
 function isInvitation(document: unknown): document is { readonly Ok: Invitation } {

@@ -199,9 +199,7 @@ export class ManagedGateways {
   async list(given: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
     const { consistency, ...options } = checkOptions(given);
     const target = targetOf('/v1/gateways', '/', { consistency });
-    const { document, version } = await this.#calls.read(target, options);
-    if (document === null)
-      throw new MetadError('notFound', 'this node has no /v1/gateways; upgrade it', { status: 404, version });
+    const { document } = await this.#calls.read(target, options);
     return expectDocument(document, isGatewayList, 'a list of gateways').gateways;
   }
 
@@ -229,18 +227,9 @@ export class ManagedGateways {
    * serves, and which nodes it prefers. The call is safe to repeat.
    */
   async assign(change: AssignmentChange, options: WriteOptions = {}): Promise<AssignmentResult> {
-    try {
-      const { document } = await this.#calls.make(
-        { method: 'PATCH', target: '/v1/gateways', body: change },
-        options,
-      );
-      return expectDocument(document, isAssignmentResult, 'an assignment');
-    } catch (error) {
-      if (!(error instanceof MetadError) || error.status !== 405) throw error;
-      throw new MetadError(error.kind, 'assignments of gateways need feature level 8: upgrade all nodes', {
-        status: 405,
-      });
-    }
+    const request = { method: 'PATCH', target: '/v1/gateways', body: change } as const;
+    const { document } = await this.#calls.make(request, options);
+    return expectDocument(document, isAssignmentResult, 'an assignment');
   }
 
   /**

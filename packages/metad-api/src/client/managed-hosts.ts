@@ -23,8 +23,6 @@ import {
   type RecordState,
 } from './managed-records.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
-import { MetadError } from './metad-error.ts';
-import { isMissingRoute } from './older-nodes.ts';
 
 export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
 
@@ -301,12 +299,11 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
   ): Promise<OrphanList & { readonly version: number }> {
     const { network, timeoutMs = ORPHANS_TIMEOUT_MS, ...options } = checkOptions(given);
     const target = targetOf('/v1/orphans', '/', { network });
-    const { document, version } = await this.calls
-      .read(target, { ...options, timeoutMs, attemptTimeoutMs: ORPHANS_ATTEMPT_MS })
-      .catch((error: unknown) => {
-        if (!(error instanceof MetadError && isMissingRoute(error))) throw error;
-        throw new MetadError('notFound', 'this node has no /v1/orphans; upgrade it', { status: 404 });
-      });
+    const { document, version } = await this.calls.read(target, {
+      ...options,
+      timeoutMs,
+      attemptTimeoutMs: ORPHANS_ATTEMPT_MS,
+    });
     return { ...expectDocument(document, isOrphanList, 'a list of hosts'), version };
   }
 

@@ -42,7 +42,7 @@ export interface ProfileSettings {
 /** `ProfileSettings` as a request body. */
 export type ProfileBody = Omit<ProfileSettings, 'cloudInit'> & Pick<HostBody, 'cloudInit'>;
 
-/** `manage.profiles`. Writes need feature level 7. A profile that a host has can't be deleted. */
+/** `manage.profiles`. A profile that a host has can't be deleted. */
 export class ManagedProfiles extends ManagedFileOwners<ManagedProfile, ProfileSettings> {
   constructor(calls: ManageCalls) {
     super(calls, { name: 'profiles', isItem: isProfile });

@@ -93,8 +93,6 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
     const { pageSize: limit = MAX_PAGE_ITEMS, cursor, consistency } = checkOptions(options);
     const target = targetOf('/v1', name, { ...filtersOf?.(options), limit, cursor, consistency });
     const { document, version } = await this.calls.read(target, options);
-    if (document === null)
-      throw new MetadError('notFound', `this node has no /v1/${name}; upgrade it`, { status: 404, version });
     const expected = `a page of ${name}`;
     const page = expectDocument(document, isRecord, expected);
     return {
@@ -161,15 +159,10 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
    */
   async patch(name: string, changes: NetworkSettings, given: TreeWriteOptions = {}): Promise<WriteResult> {
     const { onlyIf, ...options } = checkOptions(given);
-    const request = { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf } as const;
-    try {
-      return await this.calls.write(request, options);
-    } catch (error) {
-      if (!(error instanceof MetadError && error.status === 405)) throw error;
-      throw new MetadError(error.kind, 'this node does not support PATCH of a network; upgrade it', {
-        status: 405,
-      });
-    }
+    return this.calls.write(
+      { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf },
+      options,
+    );
   }
 }
 
@@ -189,7 +182,7 @@ export const RANGES: Collection<ManagedRange, RangeListOptions> = {
 
 export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
   name: 'networks',
-  // Without `hold`, the list leaves out the setting `holdUnregistered`, which metadctl 0.5.0 would refuse.
+  // Without `hold`, a node of release 0.10.0 leaves the setting `holdUnregistered` out of the list.
   filtersOf: () => ({ hold: 'true' }),
   isItem: (item): item is ManagedNetwork => isRecord(item) && typeof item.name === 'string',
 };

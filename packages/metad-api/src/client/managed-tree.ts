@@ -21,6 +21,7 @@ import {
   type WriteResult,
 } from './manage-call.ts';
 import { MetadError } from './metad-error.ts';
+import { unsupported } from './releases.ts';
 import { Matcher } from './search-match.ts';
 import type { WatchOptions } from './watch.ts';
 
@@ -131,9 +132,16 @@ export class ManagedTree {
    */
   async *leaves(
     path = '/',
-    options: LeavesOptions = {},
+    given: LeavesOptions = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
-    yield* this.#leavesFrom(path, null, checkOptions(options, { includeHidden: FLAG }));
+    const { query, options } = leafRequestOf(given);
+    let cursor: string | null = null;
+    do {
+      const page = await this.#page(path, { ...query, cursor }, options);
+      if (page === null) return;
+      yield* Object.entries(page.leaves);
+      cursor = page.cursor;
+    } while (cursor !== null);
   }
 
   /**
@@ -142,33 +150,11 @@ export class ManagedTree {
    * option.
    */
   async firstLeaves(path = '/', given: LeavesOptions = {}): Promise<FirstLeaves> {
-    const {
-      pageSize: limit = MAX_PAGE_LEAVES,
-      consistency,
-      includeHidden,
-      ...options
-    } = checkOptions(given, { includeHidden: FLAG });
-    const query = { consistency, limit, hidden: includeHidden ? 'true' : undefined };
+    const { query, options } = leafRequestOf(given);
     const { document, version } = await this.#calls.read(this.#target(path, query), options);
     if (document === null) return { leaves: [], isComplete: true, version };
     const { leaves, cursor } = expectLeafPage(document, query);
     return { leaves: Object.entries(leaves), isComplete: cursor === null, version };
-  }
-
-  async *#leavesFrom(
-    path: string,
-    first: string | null,
-    { pageSize, consistency, includeHidden, ...options }: LeavesOptions,
-  ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
-    const hidden = includeHidden ? 'true' : undefined;
-    let cursor = first;
-    do {
-      const query = { consistency, limit: pageSize ?? MAX_PAGE_LEAVES, cursor, hidden };
-      const page = await this.#page(path, query, options);
-      if (page === null) return;
-      yield* Object.entries(page.leaves);
-      cursor = page.cursor;
-    } while (cursor !== null);
   }
 
   /**
@@ -181,19 +167,12 @@ export class ManagedTree {
     given: ManageReadOptions & { readonly prefix?: string } = {},
   ): AsyncGenerator<string, void, undefined> {
     const { prefix = '', ...options } = checkOptions(given);
+    if (!this.#isData) return yield* this.#namesInLeaves(path, prefix, options);
     let cursor: string | null = null;
-    let last: string | undefined;
     do {
-      const document = await this.#readIfSupported(
-        '/v1/names',
-        path,
-        { prefix: prefix || undefined, cursor },
-        options,
-      );
-      if (document === null) return yield* this.#namesInLeaves(path, { prefix, last }, options);
+      const document = await this.#read('/v1/names', path, { prefix: prefix || undefined, cursor }, options);
       const page = expectDocument(document, isNamePage, 'a page of names');
       yield* page.names;
-      last = page.names.at(-1) ?? last;
       cursor = page.cursor;
     } while (cursor !== null);
   }
@@ -203,9 +182,6 @@ export class ManagedTree {
    * the name of a branch (a path with children) matches, the branch is yielded once, with a trailing "/" and an empty
    * value. For `manage.data`, the node performs the search, and also finds values that normal reads omit because their
    * paths have children. For `manage.mapping`, the client downloads the mappings and searches them locally.
-   *
-   * The client also searches locally if the node is too old to search. Nodes before release 0.4.0 do not find hidden
-   * values.
    */
   async *find(
     text: string,
@@ -213,22 +189,22 @@ export class ManagedTree {
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
     const { path = '/', onHidden, ...options } = checkOptions(given, { onHidden: FUNCTION });
     const matcher = new Matcher(check('the text', text, ['a string', isString]));
+    // The node refuses an empty or a longer text.
+    if (!this.#isData || text === '' || text.length > MAX_SEARCH_CHARACTERS) {
+      for await (const [leaf, value] of this.leaves(path, options)) {
+        const match = matcher.match(leaf, value);
+        if (match !== null) yield match;
+      }
+      return;
+    }
     let cursor: string | null = null;
-    // The node refuses an empty or a longer text. The client then searches the leaves itself.
-    while (text !== '' && text.length <= MAX_SEARCH_CHARACTERS) {
-      const document = await this.#readIfSupported('/v1/search', path, { text, cursor }, options);
-      if (document === null) break;
+    do {
+      const document = await this.#read('/v1/search', path, { text, cursor }, options);
       const page = expectDocument(document, isMatchPage, 'a page of matches');
       for (const hidden of page.hidden ?? []) onHidden?.(hidden);
       yield* Object.entries(page.matches).filter((match) => matcher.unlessRepeated(match) !== null);
-      if (page.cursor === null) return;
       cursor = page.cursor;
-    }
-    // Searches and pages of leaves have the same cursors.
-    for await (const [leaf, value] of this.#leavesFrom(path, cursor, options)) {
-      const match = matcher.match(leaf, value);
-      if (match !== null) yield match;
-    }
+    } while (cursor !== null);
   }
 
   /**
@@ -238,53 +214,52 @@ export class ManagedTree {
    * null.
    */
   async hidden(path = '/', options: ManageReadOptions = {}): Promise<HiddenValues | null> {
+    checkOptions(options);
+    if (!this.#isData) return null;
     const values = new Map<string, string | null>();
     let cursor: string | null = null;
-    do {
-      const document = await this.#readIfSupported('/v1/hidden', path, { cursor }, checkOptions(options));
-      if (document === null) return null;
-      const page = expectDocument(document, isHiddenPage, 'a page of hidden values');
-      for (const [found, value] of Object.entries(page.values)) values.set(found, value);
-      cursor = page.cursor;
-    } while (cursor !== null);
+    try {
+      do {
+        const document = await this.#read('/v1/hidden', path, { cursor }, options);
+        const page = expectDocument(document, isHiddenPage, 'a page of hidden values');
+        for (const [found, value] of Object.entries(page.values)) values.set(found, value);
+        cursor = page.cursor;
+      } while (cursor !== null);
+    } catch (error) {
+      if (error instanceof MetadError && error.status === 403) return null;
+      throw error;
+    }
     return values;
   }
 
-  /**
-   * Reads a route that only the data have, and only on newer nodes. Returns null for mappings, and if the route may be
-   * missing: an older node returns 404, or 403 to a limited credential.
-   */
-  async #readIfSupported(
+  /** Only the data have the routes for names, searches and hidden values. */
+  get #isData(): boolean {
+    return this.#prefix === '/v1/data';
+  }
+
+  async #read(
     route: string,
     path: string,
     query: Query,
     { consistency, ...options }: ManageReadOptions,
   ): Promise<unknown> {
-    if (this.#prefix !== '/v1/data') return null;
-    try {
-      return (await this.#calls.read(targetOf(route, path, { ...query, consistency }), options)).document;
-    } catch (error) {
-      if (error instanceof MetadError && (error.status === 403 || error.status === 404)) return null;
-      throw error;
-    }
+    return (await this.#calls.read(targetOf(route, path, { ...query, consistency }), options)).document;
   }
 
-  /** Like `names`, from pages of leaves. Continues after the name `last`. */
+  /** Like `names`, from pages of leaves. */
   async *#namesInLeaves(
     path: string,
-    { prefix, last: listed }: { readonly prefix: string; readonly last: string | undefined },
+    prefix: string,
     { consistency, ...options }: ManageReadOptions,
   ): AsyncGenerator<string, void, undefined> {
     const start = `/${path}/`.replace(/\/+/g, '/');
     const first = `${start}${prefix}`;
-    const endOf = (name: string): string => `${start}${name}${name.endsWith('/') ? LAST_CHARACTER : ''}`;
-    if (prefix !== '' && listed === undefined) {
+    if (prefix !== '') {
       // A page begins after its cursor, so the loop below would miss a value whose name is exactly the prefix.
       const page = await this.#page(first, { consistency, limit: 1 }, options);
       if (page !== null && first in page.leaves) yield prefix;
     }
     let after = prefix === '' ? null : first;
-    if (listed !== undefined) after = endOf(listed);
     for (;;) {
       const cursor = after === null ? null : cursorAfter(after);
       const page = await this.#page(path, { consistency, limit: MAX_PAGE_LEAVES, cursor }, options);
@@ -298,7 +273,7 @@ export class ManagedTree {
         last = shown;
       }
       if (page.cursor === null) return;
-      after = endOf(last);
+      after = `${start}${last}${last.endsWith('/') ? LAST_CHARACTER : ''}`;
     }
   }
 
@@ -385,13 +360,20 @@ function refuseEmptyPath(path: string, action: string): void {
   if (path === '') throw new MetadError('invalid', `the path is empty; to ${action} everything, pass '/'`);
 }
 
+function leafRequestOf(given: LeavesOptions): { readonly query: Query; readonly options: CallOptions } {
+  const {
+    pageSize: limit = MAX_PAGE_LEAVES,
+    consistency,
+    includeHidden,
+    ...options
+  } = checkOptions(given, { includeHidden: FLAG });
+  return { query: { consistency, limit, hidden: includeHidden ? 'true' : undefined }, options };
+}
+
 function expectLeafPage(document: unknown, query: Query): LeafPage {
   const page = expectDocument(document, isLeafPage, 'a page of a tree');
   if (query.hidden === undefined || page.includesHidden) return page;
-  throw new MetadError(
-    'invalid',
-    'the node does not support includeHidden; upgrade it to release 0.9.0 or later',
-  );
+  throw unsupported('the option includeHidden');
 }
 
 /** Returns the cursor of a page that ended with this path. */

@@ -1,5 +1,3 @@
-import { adviceInText } from './older-nodes.ts';
-
 // Nodes pass on why a VM is not enrolled as a code with facts. This file words it, for nodes and tools alike. The words are
 // for operators, never for guests: they mention other hosts.
 
@@ -28,10 +26,7 @@ const NO_BLIND_BIND =
   "Check that this VM is the host's own VM before you run metadctl host bind. Otherwise two VMs may share the host";
 const REBOOT = 'reboot the VM if its boot does not continue';
 
-/**
- * The problem and the remedy of each cause. The tools of release 0.7.0 split a reason at its first semicolon, and look
- * for the words `metadctl host bind` in it.
- */
+/** The problem and the remedy of each cause. */
 const WORDS = {
   macReused: ({ nic = "the VM's MAC address", host }) => [
     `${nic} is enrolled for another VM, as the host ${host}`,
@@ -39,7 +34,7 @@ const WORDS = {
   ],
   uuidLost: ({ host }) => [
     `the host ${host} is bound to the UUID of one VM, but the gateway reports no UUID for this VM`,
-    "restore the VM's UUID, or upgrade the gateway if it runs 0.6.0",
+    "restore the VM's UUID",
   ],
   nicHasGrant: ({ nic }) => [
     `the VM's NIC ${nic} already has a mapping or access rules`,
@@ -64,7 +59,7 @@ const WORDS = {
   ],
   noUuid: () => [
     'the gateway reports no UUID for the VM',
-    'give the VM a UUID, upgrade the gateway if it runs 0.6.0, or register the VM manually using metadctl host add with --profile',
+    'give the VM a UUID, or register the VM manually using metadctl host add with --profile',
   ],
   tooManyProfiles: ({ limit }) => [
     `the VM's tags select more than ${limit} profiles`,
@@ -110,11 +105,9 @@ export function enrollmentAdvice(request: {
   readonly reason: string | null;
 }): Advice | null {
   const { notEnrolled, reason } = request;
-  if (!isKnownRefusal(notEnrolled)) return adviceInText(reason ?? '');
-  const { cause } = notEnrolled;
-  const [problem, remedy] = WORDS[cause](notEnrolled);
-  return {
-    problem: `not enrolled: ${problem}`,
-    remedy,
-  };
+  if (notEnrolled === undefined) return null;
+  // The node words a cause that only a later release knows.
+  if (!isKnownRefusal(notEnrolled)) return { problem: reason ?? 'not enrolled', remedy: undefined };
+  const [problem, remedy] = WORDS[notEnrolled.cause](notEnrolled);
+  return { problem: `not enrolled: ${problem}`, remedy };
 }

@@ -1,4 +1,4 @@
-// The matching rule of `/v1/search`. The node and the client's fallback for older nodes share it, so both find the same matches.
+// The matching rule of `/v1/search`. The client uses the same rule where it searches locally, as in mappings.
 
 /** A value with its path, or a branch, whose path ends with a slash and whose value is empty. */
 export type Match = readonly [path: string, value: string];

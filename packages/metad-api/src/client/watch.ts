@@ -294,7 +294,6 @@ class Watcher {
       tree,
       network,
     } = this.#options;
-    // An older node ignores these parameters, and responds without an envelope.
     const patch = tree === undefined && { patch: 'true', base: this.#copy?.cursor };
     const at = (query: Query) => targetOf(tree ?? '', this.#path, { ...query, ...patch, network });
     const accept = { accept: 'application/json' };

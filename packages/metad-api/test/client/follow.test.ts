@@ -5,7 +5,7 @@ import { MetadManageClient } from '../../src/client/index.ts';
 import { listening } from '../support/listening.ts';
 import { TestNode } from '../support/test-node.ts';
 
-const OLDER_NODE: RequestListener = (_, response) => response.writeHead(404).end();
+const WITHOUT_ROUTE: RequestListener = (_, response) => response.writeHead(404).end();
 
 async function clientOf(...listeners: RequestListener[]): Promise<MetadManageClient> {
   const endpoints = (await Promise.all(listeners.map(listening))).map(
@@ -36,11 +36,9 @@ test('it yields a list, changes and progress, and ends with its signal', async (
   await waitFor(() => expect(node.apps.waiters()).toBe(0));
 });
 
-test('it passes over older nodes, and fails if there is no other', async () => {
-  const mixed = await clientOf(OLDER_NODE, OLDER_NODE, new TestNode().apps.manage.listener);
-  expect((await mixed.follow().next()).value).toMatchObject({ type: 'list' });
-  const older = await clientOf(OLDER_NODE, OLDER_NODE);
-  await expect(older.follow().next()).rejects.toMatchObject({ kind: 'notFound' });
+test('it throws if the node does not have the route', async () => {
+  const client = await clientOf(WITHOUT_ROUTE);
+  await expect(client.follow().next()).rejects.toMatchObject({ kind: 'notFound' });
 });
 
 test('it throws if its request is refused', async () => {

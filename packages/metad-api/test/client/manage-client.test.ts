@@ -275,22 +275,27 @@ test('a batch is sent unchanged', async () => {
   expect(JSON.parse(lastOf(node).body)).toEqual(batch);
 });
 
-test('a node of release 0.4.0 gives settings no reach, and has no preview of sessions', async () => {
-  const reach = { hosts: 0, addresses: 0, ranges: 0, exact: true };
-  const preview = { changes: [], truncated: false, warnings: [], undo: true };
-  const node = await StubNode.start(({ target }, response) =>
-    show(response, 4, target.startsWith('/v1/networks-preview/') ? { ...preview, reach } : undefined),
-  );
-  const { dryRun } = clientOf([node.url]);
-  expect(await dryRun.network('red', { session: 'required' }, { reach: true })).toEqual({
-    ...preview,
-    version: 4,
+test('a node that is too old is refused, and the error names the upgrade step', async () => {
+  let release: string | undefined;
+  const node = await StubNode.start(({ target }, response) => {
+    const status = { id: 1, release, membership_config: {} };
+    if (target.startsWith('/v1/cluster/'))
+      show(response, 4, { Ok: target.endsWith('members') ? [status] : status });
+    else show(response, 4);
   });
-  expect(await dryRun.sessions({ default: 'required' })).toBeNull();
-  expect(node.received.map(({ target }) => target)).toEqual([
-    '/v1/networks-preview/red?reach=true',
-    '/v1/sessions-preview',
-  ]);
+  const { cluster, data, hosts } = clientOf([node.url]);
+  const refusal = { kind: 'invalid', message: expect.stringContaining('upgrade all nodes to 0.10.0 first') };
+  for (release of [undefined, '0.2.0', '0.9.12']) {
+    expect(await failure(cluster.status())).toMatchObject(refusal);
+    expect(await failure(cluster.members())).toMatchObject(refusal);
+  }
+  for (release of ['0.10.0', '0.11.0-rc.1', '1.0.0'])
+    expect(await cluster.status()).toMatchObject({ release });
+  // A missing route must not look like an empty result.
+  expect(await failure(hosts.page())).toMatchObject(refusal);
+  expect(await failure(data.hidden())).toMatchObject(refusal);
+  expect(await failure(data.names().next())).toMatchObject(refusal);
+  expect(await failure(data.find('a').next())).toMatchObject(refusal);
 });
 
 test('the preview of an erase fails as a read does, without an unknown outcome', async () => {

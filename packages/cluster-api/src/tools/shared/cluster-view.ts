@@ -1,4 +1,5 @@
 import type { ClusterStatus, InvitedLearner, Silence } from '@metad/metad-api/client';
+import { isTooOld, OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import {
   describeObstacle,
   faultToleranceOf,
@@ -9,7 +10,7 @@ import {
 
 // Joins the statuses that the members report into one view of the cluster. Nodes report only facts: whether a read
 // barrier has passed lately, whether an fsync returns, and why a member gave no status. member-checks.ts and health.ts
-// evaluate the view. A status may come from any release, so the newer fields can be missing.
+// evaluate the view.
 
 /** One member of the cluster, as the responses of all members show it. */
 export interface Member {
@@ -65,6 +66,8 @@ export interface ClusterView {
    * test can fail because of them.
    */
   readonly invited: readonly InvitedMember[];
+  /** The members whose release is not supported. Their statuses are incomplete, so the view leaves them out. */
+  readonly tooOld: readonly Member[];
   /** The ids of the voters. During a change of the voters, those that will vote after it. */
   readonly voters: readonly number[];
   /** Whether a change of the voters is in progress. */
@@ -75,10 +78,17 @@ export interface ClusterView {
   readonly faultTolerance: number;
 }
 
+const TOO_OLD: Silence = { cause: 'failed', detail: `it runs a release older than ${OLDEST_RELEASE}` };
+
 /** Joins the responses of the members. The view has no members when the node has no cluster yet. */
-export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): ClusterView {
+export function viewOf(own: ClusterStatus, others: readonly ClusterStatus[]): ClusterView {
+  const oldIds = others.filter(({ release }) => isTooOld(release)).map(({ id }) => id);
+  const asked =
+    oldIds.length === 0
+      ? own
+      : { ...own, silent: { ...own.silent, ...Object.fromEntries(oldIds.map((id) => [id, TOO_OLD])) } };
   const { configs, nodes } = asked.membership_config.membership;
-  const statuses = [asked, ...others];
+  const statuses = [asked, ...others.filter(({ id }) => !oldIds.includes(id))];
   const leader = leaderAmong(statuses);
   const statusOf = (id: number) => statuses.find((found) => found.id === id) ?? null;
   // Only voters have links with invited learners, so the status of a voter says which of them are absent.
@@ -100,6 +110,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     leader,
     members,
     invited,
+    tooOld: members.filter(({ id }) => oldIds.includes(id)),
     voters: configs.at(-1) ?? [],
     isChanging: configs.length > 1,
     hasQuorum: spare >= 0,
@@ -150,17 +161,17 @@ function memberOf(
   const { configs, nodes } = asked.membership_config.membership;
   const isVoter = configs.flat().includes(id);
   const isConnected = id === asked.id || asked.links[id] === true;
-  const noAnswer = status === null ? (asked.silent?.[id] ?? guessNoAnswer(asked, isConnected)) : null;
+  const noAnswer = status === null ? (asked.silent?.[id] ?? { cause: 'timeout' }) : null;
   const isReportedLeader = leader === null && asked.current_leader === id;
   const role = roleOf({ status, noAnswer, isVoter, isReportedLeader });
   const hasHiddenStatus = isStatusHidden({ noAnswer, isConnected });
   // If the leader has a link with the member, it runs, and only the queried node is cut off from it.
   const runsElsewhere = !isConnected && leader?.links[id] === true && !isUnheard(id, leader);
-  const votesUnseen = hasHiddenStatus || (isConnected && damage !== null);
+  const votesUnseen = hasHiddenStatus || (isConnected && (damage !== null || noAnswer === TOO_OLD));
   const runs =
     role !== 'quarantined' &&
     (status !== null || votesUnseen || runsElsewhere || noAnswer?.responds === true);
-  // The statuses are newer than the leader's list of obstacles, and a leader up to release 0.9.0 has no such list.
+  // The statuses are newer than the leader's list of obstacles.
   const facts = {
     unreachable: !runs || leader?.links[id] === false,
     brokenDisk: Boolean(status?.sync_fault),
@@ -193,7 +204,7 @@ function damageOf(
   status: ClusterStatus | null,
   statuses: readonly ClusterStatus[],
 ): string | null {
-  if (status !== null) return status.damage ?? null;
+  if (status !== null) return status.damage;
   return statuses.some(({ repairing, silent }) => repairing?.includes(id) || silent?.[id]?.damage)
     ? 'its state is damaged, and its /ready endpoint gives the reason'
     : null;
@@ -224,13 +235,6 @@ export function isInvited(member: Member): member is InvitedMember {
   return 'invitation' in member;
 }
 
-/** Guesses why a member gave no status, because nodes before release 0.4.0 don't say. */
-function guessNoAnswer({ exposures }: ClusterStatus, isConnected: boolean): Silence {
-  if (!isConnected) return { cause: 'down' };
-  const lacksToken = exposures?.some(({ remedy }) => remedy === 'set cluster_token_file on all nodes');
-  return { cause: lacksToken ? 'noToken' : 'timeout' };
-}
-
 /**
  * Whether the member is connected, but the other members can't read its status: the cluster has no cluster token, or no
  * TLS to send it safely.
@@ -241,7 +245,7 @@ export function isStatusHidden({ noAnswer, isConnected }: Pick<Member, 'noAnswer
 
 /** Whether the member reports a thread that is stuck. */
 export function isStuck({ status }: Pick<Member, 'status'>): boolean {
-  return (status?.stuck_threads?.length ?? 0) > 0;
+  return (status?.stuck_threads.length ?? 0) > 0;
 }
 
 /** Returns the leader with the highest term: an old leader may not know yet that there is a new one. */
@@ -328,7 +332,7 @@ export function listNodes(nodes: readonly { readonly id: number }[]): string {
   return names.join(', ') + (nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '');
 }
 
-/** Returns a voter with a higher `leader_priority` than `leader`. A leader that reports no priority ignores priorities. */
+/** Returns a voter with a higher `leader_priority` than `leader`. */
 export function findPreferredVoter(
   members: readonly Member[],
   leader: ClusterStatus | null,

@@ -1,13 +1,9 @@
 import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
-import { repairCauseInText } from '@metad/metad-api/internal/older-nodes';
 import { type ClusterView, listNodes, type Member, spareVoters } from './cluster-view.ts';
 import { checkMembers, DAMAGED, type Fault, isServing, type MemberCheck } from './member-checks.ts';
 import { formatSpan, plural, printable } from './text.ts';
 
 // Evaluates the consistency checks of the nodes' rows, for health, `status`, `check data` and the console.
-
-/** The first feature level at which nodes compare their rows. */
-export const COMPARISON_LEVEL = 6;
 
 export const DISPUTE_REMEDY = 'follow "Nodes have different data" in docs/operations/incidents.md';
 
@@ -180,7 +176,7 @@ export function wasRepairedLately({ status }: Member): boolean {
 export function findRepairFaults({ members }: ClusterView): Fault[] {
   return members.filter(wasRepairedLately).flatMap(({ id, status }) => {
     if (!status?.last_repair) return [];
-    const { time, reason, cause = repairCauseInText(reason), kept_file: file } = status.last_repair;
+    const { time, reason, cause, kept_file: file } = status.last_repair;
     const age = formatSpan(Math.max(0, Date.now() - Date.parse(time)));
     if (cause === 'deletedFile')
       return {
@@ -217,8 +213,5 @@ const UNCOMPARED: readonly MemberCheck[] = [
 
 /** Returns a fault if members serve rows that should have been confirmed by now. */
 export function findUncomparedFault(view: ClusterView): Fault | null {
-  const serving = view.members.filter(
-    (member) => (member.status?.feature_level ?? 0) >= COMPARISON_LEVEL && isServing(member),
-  );
-  return checkMembers(UNCOMPARED, view, serving);
+  return checkMembers(UNCOMPARED, view, view.members.filter(isServing));
 }

@@ -38,16 +38,16 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
 
 /**
  * Returns one fault for each certificate, authority, invitation and credential that expires soon or has expired, the
- * most urgent first. The nodes decide which expiries are due. Nodes up to release 0.4.0 report none.
+ * most urgent first. The nodes decide which expiries are due.
  */
 export function findExpiryFaults({ asked, leader, members }: ClusterView): Fault[] {
   const statuses = members.flatMap(({ status }) => status ?? []);
   // Invitations and credentials are taken from one node only, if possible the leader. A member that lags may still
   // report one that was replaced.
-  const source = [leader, asked, ...statuses].find((status) => status?.expiries);
+  const source = leader ?? asked;
   const reported = statuses.flatMap(({ id, expiries }) =>
-    (expiries ?? [])
-      .filter(({ kind }) => kind === 'certificate' || kind === 'authority' || id === source?.id)
+    expiries
+      .filter(({ kind }) => kind === 'certificate' || kind === 'authority' || id === source.id)
       .map((expiry) => ({ ...expiry, id })),
   );
   reported.sort((a, b) => a.left_ms - b.left_ms);

@@ -100,9 +100,9 @@ export function faultOf({ name }: Pick<GatewayStatus, 'name'>, { kind, message }
   };
 }
 
-/** Whether the node is of release 0.6.0 or older, or the credential may not see gateways. */
+/** Whether the credential may not see gateways. */
 export function isStatusUnavailable(error: unknown): boolean {
-  return error instanceof MetadError && (error.kind === 'notFound' || error.kind === 'forbidden');
+  return error instanceof MetadError && error.kind === 'forbidden';
 }
 
 /**
@@ -224,14 +224,14 @@ export function summaryOf(gateway: GatewayStatus) {
 
 /** The facts of one gateway, as labels and printable texts. */
 export function factsOf(gateway: GatewayStatus): [label: string, text: string][] {
-  const { removed, markedOff, addresses, key, counts, lastContactMs } = gateway;
+  const { removed, markedOff, addresses, key } = gateway;
   const { heard, release, guard, ca, nics } = summaryOf(gateway);
   const facts: [string, string][] = [
     ['State', stateOf(gateway) + (removed ? '; all its keys are revoked' : '')],
     ['Marked as off', markedOff === null ? '-' : ago(markedOff)],
     ['Last contact', heard],
     ['Addresses', printable(addresses.join(' ')) || '-'],
-    ['Release', counts === null && lastContactMs !== null ? 'not reported (probably 0.6.0)' : release],
+    ['Release', release],
     ['Key', printable(shortDigest(key ?? '-'))],
     ['CA', ca],
     ['Guard', guard],
@@ -246,8 +246,6 @@ function describeAssignment({ assignment }: GatewayStatus): string {
   if (assignment === undefined) return '-';
   const { state, revision, applied } = assignment;
   const last =
-    applied > 0
-      ? `the gateway still uses revision ${applied}`
-      : 'the gateway needs release 0.8.0 or later, and a connection to a voter';
+    applied > 0 ? `the gateway still uses revision ${applied}` : 'the gateway needs a connection to a voter';
   return `revision ${revision} is ${printable(state)}${state === 'pending' ? `; ${last}` : ''}`;
 }

@@ -72,8 +72,8 @@ const CAUSES: Readonly<
 };
 
 /**
- * Returns one fault for each network whose guests are locked out, and one for each with failed guests. A node up to
- * release 0.4.0 gives none. If the call fails in any other way, that is returned as a fault too. It then becomes a
+ * Returns one fault for each network whose guests are locked out, and one for each with failed guests. A credential that
+ * may not see guests gets none. If the call fails in any other way, that is returned as a fault too. It then becomes a
  * warning, and does not change the exit code.
  */
 export async function readGuestFaults(
@@ -83,15 +83,14 @@ export async function readGuestFaults(
   try {
     const { networks } = await fleet.guests({ signal, timeoutMs: TIMEOUT_MS });
     const lockouts = networks.filter(({ lockedOut }) => lockedOut).map(describeLockout);
-    const failures = networks.filter(({ failed = 0 }) => failed > 0).map(describeFailures);
+    const failures = networks.filter(({ failed }) => failed > 0).map(describeFailures);
     return [
       ...firstOf(lockouts, 'more networks have locked-out guests'),
       ...firstOf(failures, 'more networks have guests that could not apply a change'),
     ];
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;
-    // An older node does not have this route. It returns 404 to an admin, and 403 to other credentials.
-    if (error.kind === 'notFound' || error.kind === 'forbidden') return [];
+    if (error.kind === 'forbidden') return [];
     return [
       {
         fault: `the status of the guests could not be read: ${printable(error.message)}`,
@@ -111,12 +110,9 @@ function firstOf(faults: readonly Fault[], overflowText: string): readonly Fault
 }
 
 function describeLockout(guests: NetworkGuests): Fault {
-  const { served, refused, causes } = guests;
+  const { refused, causes } = guests;
   const network = printable(guests.network);
-  // A node of release 0.5.0 counts addresses.
-  const share =
-    shareByUnit(guests, (tally) => [tally.refused, tally.served + tally.refused]) ||
-    `${refused} of ${served + refused} addresses`;
+  const share = shareByUnit(guests, (tally) => [tally.refused, tally.served + tally.refused]);
   const fault = `network ${network}: ${share} that sent requests are refused`;
   const [commonest] = causes;
   // A later release may know more causes.
@@ -128,14 +124,18 @@ function describeLockout(guests: NetworkGuests): Fault {
 }
 
 function describeFailures(guests: NetworkGuests): Fault {
-  const { network, failed = 0, steps: [commonest] = [] } = guests;
+  const {
+    network,
+    failed,
+    steps: [commonest],
+  } = guests;
   const share = shareByUnit(guests, (tally) => [tally.failed, tally.served + tally.refused + tally.silent]);
   const part = commonest !== undefined && commonest.count < failed ? `, ${commonest.count} of them` : '';
   const step = commonest === undefined ? '' : `${part} at the step ${commonest.step}`;
   // An agent that has lost access to its data can report that only as a failure of the step `render`. If such guests
   // are too few for a lockout warning, this is the only hint at the cause.
   const mayBeLockout =
-    guests.steps?.some((one) => one.step === 'render') &&
+    guests.steps.some((one) => one.step === 'render') &&
     guests.causes.some((one) => one.cause === 'noAccess');
   const suspicion = mayBeLockout ? `; some guests are refused because ${CAUSES.noAccess.reason}` : '';
   return {
@@ -152,7 +152,7 @@ function shareByUnit(
 ): string {
   return Object.entries({ hosts, 'addresses without a host': addressesWithoutHost })
     .flatMap(([unit, tally]) => {
-      const [some, all] = tally === undefined ? [0, 0] : pick(tally);
+      const [some, all] = pick(tally);
       return some === 0 ? [] : `${some} of ${all} ${unit}`;
     })
     .join(' and ');

@@ -1,3 +1,5 @@
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal/feature-level';
+import { OLDEST_RELEASE, UPGRADE_STEP } from '@metad/metad-api/internal/releases';
 import {
   type ClusterView,
   countsForWrites,
@@ -56,7 +58,7 @@ const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
   failures: findToleranceFault,
   lag: (view) => checkMembers([FAR_BEHIND], view),
   disks: (view) => checkMembers(BAD_DISK, view),
-  releases: findMixedReleases,
+  releases: (view) => findUpgradeFault(view) ?? findMixedReleases(view),
   threads: (view) => checkMembers([STUCK], view),
   strays: findForeignNodes,
 };
@@ -66,6 +68,8 @@ export function testCluster(view: ClusterView): Finding[] {
   const nonMember = findNonMemberFault(view);
   // The node's list of members is out of date, so the other tests would blame the wrong nodes.
   if (nonMember !== null) return ['leader', 'connections'].map((test) => findingOf(test, nonMember));
+  // Without the statuses of these members, the other tests would give the wrong advice.
+  if (view.tooOld.length > 0) return [findingOf('releases', findUpgradeFault(view))];
   // Without a link or a status from the voters, the other tests would take a working cluster for lost.
   if (isQuarantinedAndBlind(view))
     return [
@@ -230,6 +234,21 @@ function quorumRemedy({ asked, members }: ClusterView): string {
   );
 }
 
+/** Returns a fault if the release of a member, or the cluster's feature level, is too old for this release. */
+export function findUpgradeFault({ tooOld, leader }: ClusterView): Fault | null {
+  if (tooOld.length > 0)
+    return {
+      fault: `the release on ${listNodes(tooOld)} is older than ${OLDEST_RELEASE}`,
+      remedy: UPGRADE_STEP,
+    };
+  // A member that is catching up may report an earlier level, so only the leader's level is used.
+  if (leader === null || leader.feature_level >= MIN_FEATURE_LEVEL) return null;
+  return {
+    fault: `the cluster has feature level ${leader.feature_level}, but this release needs level ${MIN_FEATURE_LEVEL}`,
+    remedy: `remove the setting max_feature_level from all nodes, and restart them one at a time. Upgrade no node until all members run, and metadctl status shows feature level ${MIN_FEATURE_LEVEL}`,
+  };
+}
+
 function findMixedReleases({ members }: ClusterView): Fault | null {
   const answering = members.filter(({ status }) => status !== null);
   const releases = [...Map.groupBy(answering, ({ status }) => status?.release)];
@@ -315,7 +334,7 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
     warningOf(test, { fault: `node ${id}: ${fault}`, remedy });
   const warnings = (status.exposures ?? []).map(({ fault, remedy }) => warn('security', fault, remedy));
   for (const [kind, remedy] of Object.entries(OVERLOAD_REMEDIES))
-    if (status.overloaded?.includes(kind))
+    if (status.overloaded.includes(kind))
       warnings.push(
         warn(
           'overload',

@@ -45,8 +45,7 @@ export interface Uncovered {
 const MAX_WARNINGS = 10;
 
 /**
- * Finds the hidden values that these changes would uncover. A node of release 0.3.0 can't list hidden values. Then each
- * branch that becomes empty is treated as if it had a hidden value.
+ * Finds the hidden values that these changes would uncover.
  *
  * A branch is at risk if it has a hidden value, and the changes remove all values that were read below it. For each
  * such branch, there are three cases:
@@ -65,7 +64,7 @@ export async function findUncovered(
   const aboveRemoved = branchesAbove(removed);
   const changedRoots = roots.filter((root) => aboveRemoved.has(root) || removed.has(root));
   const hidden = await readHidden(client, changedRoots, options);
-  const branchesAtRisk = emptied.filter((branch) => hidden?.has(branch) ?? true);
+  const branchesAtRisk = emptied.filter((branch) => hidden.has(branch));
   const mayAccess = await readRights(client, branchesAtRisk, options);
   const deletedBranches = new Set<string>();
   const conditions: BatchCondition[] = [];
@@ -80,16 +79,16 @@ export async function findUncovered(
     if (remainingPath !== null) {
       // Without the condition, two concurrent writes could remove /a/x and /a/y, each trusting that the other value
       // stays. Together they would uncover /a.
-      if (hidden !== null) conditions.push({ path: remainingPath, present: true });
+      conditions.push({ path: remainingPath, present: true });
     } else if (mayAccess('read', branch) && mayAccess('write', branch)) {
       deletedBranches.add(branch);
       if (!isInRoots) conditions.push({ path: branch, version });
-    } else if (hidden !== null && warnings.length < MAX_WARNINGS) warnings.push(comesBackWarning(branch));
+    } else if (warnings.length < MAX_WARNINGS) warnings.push(comesBackWarning(branch));
   }
-  const differences = [...(hidden ?? [])]
+  const differences = [...hidden]
     .filter(([path]) => findAtOrAbove(path, deletedBranches) !== null)
     .map(([path, from]) => dataDifference(path, { from: from ?? undefined, to: null }));
-  return { branches: [...deletedBranches], differences, conditions, warnings, hidden: hidden ?? new Map() };
+  return { branches: [...deletedBranches], differences, conditions, warnings, hidden };
 }
 
 /** Returns the branches that have no value left after the removals, highest first. */
@@ -112,16 +111,20 @@ export function findAtOrAbove(path: string, paths: Pick<ReadonlySet<string>, 'ha
   return null;
 }
 
-/** Reads the hidden values at and below the roots. Null if the node can't list them. */
+/** Reads the hidden values at and below the roots. */
 async function readHidden(
   client: MetadManageClient,
   roots: readonly string[],
   options: ManageReadOptions,
-): Promise<HiddenValues | null> {
+): Promise<HiddenValues> {
   const all = new Map<string, string | null>();
   for (const root of roots) {
     const found = await client.data.hidden(root, options);
-    if (found === null) return null;
+    if (found === null)
+      throw new MetadError(
+        'forbidden',
+        `this credential may not list the hidden values at ${printable(root)}`,
+      );
     for (const [path, value] of found) all.set(path, value);
   }
   return all;
@@ -150,19 +153,10 @@ async function readRights(
   paths: readonly string[],
   options: ManageReadOptions,
 ): Promise<(scope: 'read' | 'write', path: string) => boolean> {
-  const scopes = paths.length === 0 ? {} : await readScopes(client, options);
+  const scopes: CredentialScopes =
+    paths.length === 0 ? {} : (await client.credentials.whoami(options)).scopes;
   return (scope, path) => {
     const given = scopes.admin ?? scopes[scope] ?? [];
     return given === true || given.some((allowed) => isAtOrBelow(path, allowed));
   };
-}
-
-async function readScopes(client: MetadManageClient, options: ManageReadOptions): Promise<CredentialScopes> {
-  try {
-    return (await client.credentials.whoami(options)).scopes;
-  } catch (error) {
-    // A node of release 0.2.0 does not have the route. It returns 403 to a limited credential.
-    if (!(error instanceof MetadError) || (error.status !== 403 && error.status !== 404)) throw error;
-    return error.status === 404 ? { admin: true } : {};
-  }
 }

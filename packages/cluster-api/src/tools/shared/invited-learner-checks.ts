@@ -39,7 +39,7 @@ const EXPIRING: LearnerCheck = {
   // Skip a certificate authority that the queried node reports too: expiries.ts already warns of it.
   has: ({ status }, { asked }) =>
     (status?.expiries ?? []).some(
-      ({ kind, name }) => kind !== 'authority' || !asked.expiries?.some((own) => own.name === name),
+      ({ kind, name }) => kind !== 'authority' || !asked.expiries.some((own) => own.name === name),
     ),
   remedy:
     'renew their certificates: for learners that metadctl cluster add-learner has set up, run metadctl cluster renew. No restart is needed',
@@ -89,7 +89,7 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
   },
   {
     name: 'overloaded',
-    has: ({ status }) => Boolean(status?.overloaded?.length),
+    has: ({ status }) => Boolean(status?.overloaded.length),
     remedy: 'search their logs for "because of overload" to find the clients and paths, or add a learner',
   },
   {

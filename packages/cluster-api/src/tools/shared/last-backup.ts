@@ -3,24 +3,20 @@ import type { ClusterView } from './cluster-view.ts';
 import type { Fault } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
-/**
- * Returns the status with the most current records of backups: the leader's, or else that of the member that has applied
- * most. Nodes up to release 0.4.0 report none.
- */
-function recordsOf({ asked, leader, members }: ClusterView): ClusterStatus | null {
+/** Returns the status with the most current records of backups: the leader's, or else that of the member that has applied most. */
+function recordsOf({ asked, leader, members }: ClusterView): ClusterStatus {
   const statuses = [asked, ...members.flatMap(({ status }) => status ?? [])];
   statuses.sort((a, b) => (b.last_applied?.index ?? 0) - (a.last_applied?.index ?? 0));
-  return [leader, ...statuses].find((status) => status?.last_backup || status?.backup_places) ?? null;
+  return leader ?? statuses[0] ?? asked;
 }
 
 /** Returns the record of the last backup in any place. */
 export function lastBackupOf(view: ClusterView): LastBackup | null {
-  return recordsOf(view)?.last_backup ?? null;
+  return recordsOf(view).last_backup ?? null;
 }
 
-/** Returns the record of each place. There are none below feature level 6. */
 export function backupPlacesOf(view: ClusterView): readonly BackupPlace[] {
-  return recordsOf(view)?.backup_places ?? [];
+  return recordsOf(view).backup_places ?? [];
 }
 
 /** Formats a record as `5m ago, version 31, encrypted`. */

@@ -23,7 +23,7 @@ const TIMEOUTS = [
 export function roundTripOf({ id, status }: Member, { leader }: ClusterView): number | null {
   if (leader === null || status === null) return null;
   if (id === leader.id) return 0;
-  return status.round_trips_ms?.[leader.id] ?? leader.round_trips_ms?.[id] ?? null;
+  return status.round_trips_ms[leader.id] ?? leader.round_trips_ms[id] ?? null;
 }
 
 export function formatRoundTrip(member: Member, view: ClusterView): string | null {
@@ -37,10 +37,10 @@ export function findShortTimeouts({ members, invited }: ClusterView): Fault[] {
   const measurable = [...members, ...invited].filter(({ status }) => status?.slow?.cause !== 'process');
   const voters = measurable.filter(({ isVoter }) => isVoter);
   const links = measurable
-    .flatMap((from) => voters.map((to) => ({ from, to, ms: from.status?.round_trips_ms?.[to.id] ?? 0 })))
+    .flatMap((from) => voters.map((to) => ({ from, to, ms: from.status?.round_trips_ms[to.id] ?? 0 })))
     .sort((a, b) => b.ms - a.ms);
   return TIMEOUTS.flatMap(({ setting, roundTrips, onlyVoters, consequence }) => {
-    const timeoutOf = ({ status }: Member) => status?.timeouts_ms?.[setting] ?? Number.POSITIVE_INFINITY;
+    const timeoutOf = ({ status }: Member) => status?.timeouts_ms[setting] ?? Number.POSITIVE_INFINITY;
     const worst = links.find(
       ({ from, ms }) => (from.isVoter || !onlyVoters) && timeoutOf(from) < roundTrips * ms,
     );

@@ -34,7 +34,7 @@ export function slownessOf({ status, isVoter }: Member): Slowness | null {
   if (status === null || status.sync_fault) return null;
   // A newer release may report a cause that this release cannot describe.
   if (status.slow && Object.hasOwn(CAUSES, status.slow.cause)) return status.slow;
-  const fsyncMs = status.delays_ms?.disk ?? 0;
+  const fsyncMs = status.delays_ms.disk;
   return isVoter && fsyncMs >= SLOW_FSYNC_MS ? { cause: 'disk', delay_ms: fsyncMs, fastest_ms: null } : null;
 }
 

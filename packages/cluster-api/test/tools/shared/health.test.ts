@@ -44,7 +44,8 @@ function statusOf(id: number, { all, reports, silent, unlinked = [], cut }: Situ
     current_leader: 1,
     last_log_index: 50_000,
     last_applied: { index: 50_000 },
-    release: '0.4.0',
+    release: '0.11.0',
+    feature_level: 9,
     membership_config: { membership: { configs: [[1, 2, 3]], nodes } },
     links: byId(isLinked, IDS.toSpliced(id - 1, 1)),
     replication: id === 1 ? byId(() => ({ index: 50_000 })) : null,
@@ -52,6 +53,13 @@ function statusOf(id: number, { all, reports, silent, unlinked = [], cut }: Situ
     fault_tolerance: 1,
     disk_free_bytes: 1024,
     stale: false,
+    damage: null,
+    stuck_threads: [],
+    overloaded: [],
+    expiries: [],
+    delays_ms: { disk: 1, network: 1, process: 0 },
+    round_trips_ms: {},
+    timeouts_ms: { election_timeout: 1000, propose_timeout: 5000 },
     silent,
   };
   return { ...well, ...all, ...reports?.[id] } as ClusterStatus;
@@ -84,7 +92,8 @@ const reporting = (id: number, report: Report): Situation => ({ reports: { [id]:
 const HANGS = { sync_fault: 'an fsync of the log does not return' };
 const LEADERLESS = { state: 'Candidate', current_leader: null, stale: true, fault_tolerance: 0 };
 const QUARANTINED = { state: 'Shutdown', current_leader: null, stale: true };
-const EARLIER = { release: '0.3.0', stale: undefined, silent: undefined };
+const EARLIER = { release: '0.10.0' };
+const TOO_OLD = { release: '0.9.0', overloaded: undefined, serving: undefined };
 const NO_TOKEN: Silence = { cause: 'noToken' };
 
 const DAMAGED = { damage: 'its rows differ', stale: true, last_applied: { index: 1 } };
@@ -231,7 +240,7 @@ const MEMBER_CASES: readonly [
   ['was repaired long ago', (id) => reporting(id, { last_repair: repairAt(25) }), {}, false],
   [
     'was not compared in time',
-    (id) => reporting(id, { comparison_overdue: true, feature_level: 6 }),
+    (id) => reporting(id, { comparison_overdue: true }),
     { 'warning comparison': 'node # in time.* => run metadctl check data' },
     false,
   ],
@@ -283,7 +292,7 @@ const MEMBER_CASES: readonly [
   [
     'runs an earlier release',
     (id) => reporting(id, EARLIER),
-    { releases: '0.3.0 \\(node #\\) => upgrade' },
+    { releases: '0.10.0 \\(node #\\) => upgrade' },
     false,
   ],
   [
@@ -337,6 +346,24 @@ test.for<[string, Situation, Said]>([
   ],
   ['all are well under writes', reporting(3, { last_applied: { index: 49_000 } }), {}],
   ['all are well on an earlier release', { all: EARLIER }, {}],
+  [
+    'the leader and a voter are too old',
+    { asked: 2, reports: { 1: TOO_OLD, 3: { release: undefined, expiries: undefined } } },
+    {
+      releases:
+        /^the release on node 1, node 3 is older than 0.10.0 => upgrade all nodes to 0.10.0 first, or stop all/,
+    },
+  ],
+  [
+    'the feature level is too low',
+    { all: { ...EARLIER, feature_level: 8 } },
+    { releases: /feature level 8, but this release needs level 9 => remove the setting max_feature_level/ },
+  ],
+  [
+    'a learner has not yet applied the feature level',
+    { asked: 4, ...reporting(4, { feature_level: 1 }) },
+    {},
+  ],
   ['a dead learner can be removed', gone(4, 'down'), { connections: /metadctl member remove 4$/ }],
   [
     'a learner is replaced as a learner',
@@ -535,13 +562,6 @@ test.for<[string, Situation, Said]>([
     { 'warning repair': /^node 3 saved its state database in a new file .* => .*cleanup job/ },
   ],
   [
-    'the state file of release 0.7.0 was deleted',
-    reporting(3, {
-      last_repair: { ...repairAt(1), reason: 'state.db was deleted or replaced while the node ran' },
-    }),
-    { 'warning repair': /^node 3 saved its state database in a new file .* => .*cleanup job/ },
-  ],
-  [
     'a repaired node is outvoted again',
     { all: OUTVOTED, ...reporting(3, { last_repair: repairAt(30) }) },
     { data: /node 3 differed/ },
@@ -549,13 +569,8 @@ test.for<[string, Situation, Said]>([
   ['an outvoted node has been rebuilt', { all: OUTVOTED, ...reporting(3, { comparison: null }) }, {}],
   [
     'a voter and a learner are unconfirmed copies',
-    { all: { feature_level: 6 }, reports: { 3: { unconfirmed_copy_of: 1 }, 4: { unconfirmed_copy_of: 1 } } },
+    { reports: { 3: { unconfirmed_copy_of: 1 }, 4: { unconfirmed_copy_of: 1 } } },
     { 'warning comparison': /the snapshot installed on node 3/ },
-  ],
-  [
-    'nothing can confirm a copy below level 6',
-    reporting(3, { unconfirmed_copy_of: 1, feature_level: 5 }),
-    {},
   ],
   [
     'two followers have no link',
@@ -576,8 +591,8 @@ test.for<[string, Situation, Said]>([
     { 'warning expiry': /^node 1, node 2, node 3, node 4: .* "CN=\\u\{1b\}" expired 1m ago.* => rotate/ },
   ],
   [
-    'an invitation expires, and the leader has an earlier release',
-    reporting(3, { expiries: [{ kind: 'invitation', name: 'abc', left_ms: 5000 }] }),
+    'an invitation expires',
+    reporting(1, { expiries: [{ kind: 'invitation', name: 'abc', left_ms: 5000 }] }),
     {
       'warning expiry':
         /^the invitation abc expires in 5s.* => .*member invite, then run metadctl invitation revoke abc$/,

@@ -52,8 +52,15 @@ function see(situation: Situation): ClusterView {
       current_leader: 1,
       last_log_index: LAST_INDEX,
       last_applied: { index: LAST_INDEX },
-      release: '0.4.0',
-      feature_level: 4,
+      release: '0.11.0',
+      feature_level: 9,
+      damage: null,
+      stuck_threads: [],
+      overloaded: [],
+      expiries: [],
+      delays_ms: { disk: 1, network: 1, process: 0 },
+      round_trips_ms: {},
+      timeouts_ms: { election_timeout: 1000, propose_timeout: 5000 },
       membership_config: {
         membership: { configs: [VOTERS], nodes: byId(all, (one) => ({ addr: `n${one}` })) },
       },
@@ -89,7 +96,9 @@ function isAwaited(situation: Situation): boolean {
 }
 
 function table(situation: Situation, showsAll = false): string[] {
-  return formatStatus(see(situation), { output: 'table', showsAll, isWorking: false }).split('\n');
+  return formatStatus(see(situation), { output: 'table', showsAll, isWorking: false })
+    .split('\n')
+    .filter((line) => !line.startsWith('last comparison'));
 }
 
 const BEHIND = { last_applied: { index: 1 } };

@@ -20,7 +20,7 @@ import { warningsIn } from '../state/wording.ts';
 
 /** The plan of a write that a batch can't contain, such as the settings of a network. */
 interface SinglePlan extends Omit<BatchPlan, 'batch'> {
-  readonly preview: (options: PreviewOptions) => Promise<WritePreview | null>;
+  readonly preview: (options: PreviewOptions) => Promise<WritePreview>;
   readonly send: (options: WriteOptions) => Promise<WriteResult>;
 }
 
@@ -129,11 +129,11 @@ async function previewPlan(planOf: Props['plan'], context: PlanContext) {
     : plan.preview({ signal, reach: true }));
   const listed = new Set(plan.differences.map(({ place }) => place));
   return {
-    differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(listed, preview))],
+    differences: [...plan.differences, ...unplannedDifferences(listed, preview)],
     warnings: [
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
-      ...(preview?.truncated ? ['This write has more changes than the preview lists.'] : []),
-      ...(preview?.undo === false ? ['This change is too large to be undone.'] : []),
+      ...(preview.truncated ? ['This write has more changes than the preview lists.'] : []),
+      ...(preview.undo === false ? ['This change is too large to be undone.'] : []),
     ],
     preview,
     send: 'batch' in plan ? (options: WriteOptions) => client.batch(plan.batch, options) : plan.send,

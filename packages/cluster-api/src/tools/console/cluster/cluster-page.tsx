@@ -6,13 +6,7 @@ import {
   isInvited,
   type Member,
 } from '../../shared/cluster-view.ts';
-import {
-  ageOf,
-  COMPARISON_LEVEL,
-  lastComparisonOf,
-  resultOf,
-  summarizeComparison,
-} from '../../shared/comparisons.ts';
+import { ageOf, lastComparisonOf, resultOf, summarizeComparison } from '../../shared/comparisons.ts';
 import {
   chooseRows,
   describeMissingStatus,
@@ -35,8 +29,6 @@ import { Topology, toneOf } from './topology.tsx';
 import { useClusterView } from './use-cluster-view.ts';
 
 const REFRESH_MS = 2000;
-/** The first feature level with invitations. */
-const INVITATION_LEVEL = 4;
 
 /**
  * The page Cluster: the leader, the members with their links, health, charts and invitations, as one node sees them.
@@ -114,9 +106,7 @@ function Overview({
           <Members view={view} />
         </>
       )}
-      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && (
-        <Invitations isHidden={isViewOutdated} />
-      )}
+      {scopes.admin && <Invitations isHidden={isViewOutdated} />}
     </>
   );
 }
@@ -230,13 +220,7 @@ function comparisonTile(view: ClusterView): string[] {
       summarizeComparison(comparison, view),
       TONE_OF_RESULT[resultOf(comparison, view)],
     ];
-  const isAvailable = view.asked.feature_level >= COMPARISON_LEVEL;
-  return [
-    name,
-    'None',
-    isAvailable ? 'none since the nodes started' : `requires feature level ${COMPARISON_LEVEL}`,
-    '',
-  ];
+  return [name, 'None', 'none since the nodes started', ''];
 }
 
 function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {

@@ -1,4 +1,4 @@
-import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from '@metad/metad-api/client';
+import type { FleetCounts, FleetStates, StateFilter } from '@metad/metad-api/client';
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
 import type { Finding } from '../../shared/health.ts';
@@ -40,8 +40,6 @@ export function GuestsPage() {
   const gatewayWarnings = useGatewayFindings().filter(({ warning }) => warning);
   // When the node no longer responds, the last states are dropped, so that the page does not look healthy.
   const states = read.error === undefined && contact !== 'lost' ? read.value : undefined;
-  // 409: the cluster is below feature level 3, and so has no records of hosts.
-  const isLegacyCluster = countsRead.error instanceof MetadError && countsRead.error.status === 409;
   return (
     <>
       <PageHead title="Guests">
@@ -57,9 +55,9 @@ export function GuestsPage() {
       </p>
       {gatewayWarnings.length > 0 && <GatewayWarnings of={gatewayWarnings} />}
       <WithoutHost of={states?.withoutHost ?? []} />
-      {isLegacyCluster || countsRead.value?.hosts === 0 ? (
+      {countsRead.value?.hosts === 0 ? (
         <div class="card">
-          <NoHosts isLegacyCluster={isLegacyCluster} />
+          <NoHosts />
         </div>
       ) : (
         <Loaded read={countsRead}>

@@ -16,9 +16,7 @@ export function useListedHost(name: string): RosterHost | null {
   const read = useRead(name, (options) => client.fleet.roster({ ...options, name }), {
     everyMs: REQUESTS_REFRESH_MS,
   });
-  const hosts = read.error === undefined ? read.value?.hosts : undefined;
-  // A node of release 0.5.0 ignores the filter `name`, so the page may have other hosts.
-  return hosts?.find((host) => host.name === name) ?? null;
+  return read.error === undefined ? (read.value?.hosts[0] ?? null) : null;
 }
 
 export function StateBadges({ of }: { readonly of: HostStanding }) {

@@ -85,7 +85,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
             )}
             {!rollout.exact && (
               <p class="muted">
-                {(rollout.unkept ?? version) === version
+                {rollout.unkept === version
                   ? 'The history does not record what this version changed, so this report assumes that it affects every host.'
                   : `The history does not record what the later version ${rollout.unkept} changed. It may have overwritten the changes of this version.`}
               </p>

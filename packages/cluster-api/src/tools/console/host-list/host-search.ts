@@ -1,11 +1,5 @@
 import { allAddressesOf, canonicalMac } from '@metad/kv-store/internal/host-model';
-import {
-  MetadError,
-  type MetadManageClient,
-  type RosterHost,
-  type RosterOptions,
-  type RosterPage,
-} from '@metad/metad-api/client';
+import type { MetadManageClient, RosterHost, RosterOptions, RosterPage } from '@metad/metad-api/client';
 import type { HostFilter } from '../state/route.ts';
 import { isKind } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
@@ -20,8 +14,6 @@ const NOTHING: RosterPage = { hosts: [], cursor: null, surveyed: null, silent: [
 export interface HostSearchResult extends RosterPage {
   /** Set on the first page if the query is an address, and no host has exactly this address. */
   readonly address: string | null;
-  /** Whether the cluster supports hosts. False below feature level 3. */
-  readonly hasHosts: boolean;
 }
 
 /**
@@ -62,53 +54,47 @@ export async function findHosts(
   const { search: text = '', network } = listOptions;
   const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
   const isFirstPage = options.cursor === null;
-  try {
-    const listing = client.fleet.roster({ ...options, ...listOptions, pageSize: PAGE_HOSTS });
-    const [page, exactPage] = await Promise.all([
-      // On a later page, a refusal means a bad cursor, and the user must see that error.
-      isFirstPage ? orNothing(listing) : listing,
-      isFirstPage && text !== ''
-        ? orNothing(
-            client.hosts.page({
-              ...options,
-              network,
-              ...(address === null ? { prefix: text } : { address }),
-              pageSize: 1,
-            }),
-          )
-        : null,
-    ]);
-    const { hosts, ...rest } = page ?? NOTHING;
-    const exactMatch = exactPage?.items.find(({ name }) => address !== null || name === text);
-    // Without colons, a MAC address is treated as an address only if nothing else matches.
-    const mac = address === null && hosts.length === 0 && !exactMatch ? canonicalMac(text) : null;
-    if (mac !== null)
-      return await findHosts(client, { ...filter, query: filter.query.replace(text, mac) }, options);
-    const inOtherNetworks = hosts.filter((host) =>
-      allAddressesOf(host).some((one) => one.startsWith(`${address?.toLowerCase()}@`)),
-    );
-    const isAddressUnowned = isFirstPage && exactMatch === undefined && inOtherNetworks.length === 0;
-    const found = { ...rest, address: isAddressUnowned ? address : null, hasHosts: true };
-    if (filter.sort !== 'name' || filter.descending) return { ...found, hosts };
-    // The exact match may belong to a later page. Its state is then unknown, so it is added only without a state
-    // filter.
-    const matchesFilter =
-      exactMatch &&
-      filter.state === '' &&
-      !filter.profile &&
-      (listOptions.tenant ?? exactMatch.tenant) === exactMatch.tenant;
-    const first: RosterHost[] = matchesFilter
-      ? [{ ...exactMatch, standing: null }]
-      : hosts.filter(({ name }) => name === exactMatch?.name);
-    return {
-      ...found,
-      hosts: [...new Map([...first, ...inOtherNetworks, ...hosts].map((host) => [host.name, host])).values()],
-    };
-  } catch (error) {
-    // 409: the cluster is below feature level 3.
-    if (!(error instanceof MetadError && error.status === 409)) throw error;
-    return { ...NOTHING, address, hasHosts: false };
-  }
+  const listing = client.fleet.roster({ ...options, ...listOptions, pageSize: PAGE_HOSTS });
+  const [page, exactPage] = await Promise.all([
+    // On a later page, a refusal means a bad cursor, and the user must see that error.
+    isFirstPage ? orNothing(listing) : listing,
+    isFirstPage && text !== ''
+      ? orNothing(
+          client.hosts.page({
+            ...options,
+            network,
+            ...(address === null ? { prefix: text } : { address }),
+            pageSize: 1,
+          }),
+        )
+      : null,
+  ]);
+  const { hosts, ...rest } = page ?? NOTHING;
+  const exactMatch = exactPage?.items.find(({ name }) => address !== null || name === text);
+  // Without colons, a MAC address is treated as an address only if nothing else matches.
+  const mac = address === null && hosts.length === 0 && !exactMatch ? canonicalMac(text) : null;
+  if (mac !== null)
+    return await findHosts(client, { ...filter, query: filter.query.replace(text, mac) }, options);
+  const inOtherNetworks = hosts.filter((host) =>
+    allAddressesOf(host).some((one) => one.startsWith(`${address?.toLowerCase()}@`)),
+  );
+  const isAddressUnowned = isFirstPage && exactMatch === undefined && inOtherNetworks.length === 0;
+  const found = { ...rest, address: isAddressUnowned ? address : null };
+  if (filter.sort !== 'name' || filter.descending) return { ...found, hosts };
+  // The exact match may belong to a later page. Its state is then unknown, so it is added only without a state
+  // filter.
+  const matchesFilter =
+    exactMatch &&
+    filter.state === '' &&
+    !filter.profile &&
+    (listOptions.tenant ?? exactMatch.tenant) === exactMatch.tenant;
+  const first: RosterHost[] = matchesFilter
+    ? [{ ...exactMatch, standing: null }]
+    : hosts.filter(({ name }) => name === exactMatch?.name);
+  return {
+    ...found,
+    hosts: [...new Map([...first, ...inOtherNetworks, ...hosts].map((host) => [host.name, host])).values()],
+  };
 }
 
 /**

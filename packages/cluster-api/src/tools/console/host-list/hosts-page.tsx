@@ -57,8 +57,7 @@ export function HostsPage({
       <PageHead
         title="Hosts"
         actions={
-          hasScope(scopes, 'rules') &&
-          read.value?.hasHosts !== false && (
+          hasScope(scopes, 'rules') && (
             <a class="button primary" href={LINKS.addHost()}>
               <Icon name="plus" />
               Add a host
@@ -106,7 +105,7 @@ export function HostsPage({
 }
 
 function Results({
-  found: { hosts, address, hasHosts },
+  found: { hosts, address },
   filter,
   isFiltered,
 }: {
@@ -132,7 +131,7 @@ function Results({
         <p>A range or a mapping may still serve it: {explain}.</p>
       </Empty>
     );
-  if (!hasHosts || !isFiltered) return <NoHosts isLegacyCluster={!hasHosts} />;
+  if (!isFiltered) return <NoHosts />;
   return (
     <Empty icon="search" title="No host matches">
       <p>Type any part of a name, an address or an instance id, or clear a filter.</p>
@@ -140,10 +139,7 @@ function Results({
   );
 }
 
-/**
- * Lists the first addresses that have a mapping or rules, but no host. A cluster that was upgraded from release 0.2.0
- * has only such addresses.
- */
+/** Lists the first addresses that have a mapping or rules, but no host. */
 function Clients() {
   const { client } = useSession();
   const read = useRead('clients', (options) =>

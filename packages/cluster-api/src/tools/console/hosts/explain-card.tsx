@@ -209,7 +209,7 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
     .flatMap(({ layer, leaves }) => leaves.map((leaf) => ({ leaf, layer })))
     .sort((a, b) => comparePaths(a.leaf.path, b.leaf.path) || (b.layer ?? 0) - (a.layer ?? 0));
   const empty = branches.filter((branch) => branch.leaves.length === 0);
-  const noBootFiles = explanation.refusals?.find(({ cause }) => cause === 'noBootFiles');
+  const noBootFiles = explanation.refusals.find(({ cause }) => cause === 'noBootFiles');
   if (leaves.length === 0 && (empty.length === 0 || noBootFiles)) return <Nothing because={noBootFiles} />;
   const visible = leaves.filter(({ leaf }) => leaf.visible).length;
   return (

@@ -64,7 +64,7 @@ export interface HostEdit {
   readonly removed: readonly string[];
   /** The keys of the mapping to set or remove, for all addresses of the host. */
   readonly mappingEdits: readonly MappingKeyEdit[];
-  /** The new list of profiles. Undefined if unchanged: the write then omits the field, which old nodes may refuse. */
+  /** The new list of profiles. Undefined if unchanged. */
   readonly profiles: readonly string[] | undefined;
   /** Undefined if unchanged. */
   readonly merge?: boolean | undefined;
@@ -222,9 +222,7 @@ async function readOwners({ name, added, takesOver }: HostEdit, context: PlanCon
       alreadyOwned.add(address);
       continue;
     }
-    const owner = await (host
-      ? readHost(host, context)
-      : readAddressWithoutHost(address, { isLegacyCluster: false }, context));
+    const owner = await (host ? readHost(host, context) : readAddressWithoutHost(address, context));
     if (exists(owner) && !takesOver)
       throw new Error(
         `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or select the option to take addresses from their present owners`,

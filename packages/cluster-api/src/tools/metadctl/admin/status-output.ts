@@ -9,7 +9,7 @@ import {
   listNodes,
   type Member,
 } from '../../shared/cluster-view.ts';
-import { ageOf, COMPARISON_LEVEL, lastComparisonOf, summarizeComparison } from '../../shared/comparisons.ts';
+import { ageOf, lastComparisonOf, summarizeComparison } from '../../shared/comparisons.ts';
 import { findPassedOver } from '../../shared/health.ts';
 import {
   chooseRows,
@@ -106,7 +106,7 @@ function tableOf(
         ]
       : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
-    ...(view.asked.feature_level < COMPARISON_LEVEL ? [] : [`last comparison: ${describeComparison(view)}`]),
+    `last comparison: ${describeComparison(view)}`,
     ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
     ...backupPlacesOf(view).map((place) => `  in ${printable(place.name)}: ${describePlace(place)}`),
     ...describeCuts(view.members.filter(({ isVoter }) => isVoter)),

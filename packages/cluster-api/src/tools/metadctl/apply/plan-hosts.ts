@@ -203,7 +203,6 @@ export class HostPlanner {
       name: null,
       addressGrants: [{ address, ...grant }],
       record: null,
-      isLegacyCluster: false,
       conditions,
     };
   }
@@ -249,7 +248,6 @@ export class HostPlanner {
           name,
           addressGrants: [],
           record,
-          isLegacyCluster: false,
           conditions: [unchanged('host', `/${name}`, false)],
         };
     const initialGrant = record ? undefined : fromStored(defaultGrantWithoutRules(name));

@@ -1,5 +1,5 @@
 import type { SnapshotManifest } from '@metad/kv-store';
-import { COMPARISON_LEVEL } from '../../shared/comparisons.ts';
+import { COMPARISON_LEVEL } from '@metad/kv-store/internal/feature-level';
 
 // The checksum of a backup shows only that the file is what the node has written. Its rows are confirmed if other voters
 // had the same ones in a consistency check right before the copy.

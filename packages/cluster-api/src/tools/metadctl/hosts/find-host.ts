@@ -146,8 +146,5 @@ export async function readHost(name: string, { client, signal }: ManageSession):
 
 /** Returns the host that has an address. If there is none, the result has only this address. */
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
-  return (
-    (await findHost({ address }, session)) ??
-    readAddressWithoutHost(address, { isLegacyCluster: false }, session)
-  );
+  return (await findHost({ address }, session)) ?? readAddressWithoutHost(address, session);
 }

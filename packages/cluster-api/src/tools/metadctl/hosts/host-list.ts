@@ -281,7 +281,7 @@ async function readPageWithStates(
 }
 
 function addressWithoutHost(grant: AddressGrant): Host {
-  return { name: null, addressGrants: [grant], record: null, isLegacyCluster: false, conditions: [] };
+  return { name: null, addressGrants: [grant], record: null, conditions: [] };
 }
 
 function inNetwork(

@@ -49,8 +49,8 @@ export async function readNetworksIfAllowed({ client, signal }: Session): Promis
   try {
     for await (const network of client.networks.list({ signal })) networks.push(network);
   } catch (error) {
-    // A credential may allow the write without this list (403). Below feature level 3 there is no such list.
-    if (![403, 404, 409].includes(Number((error as Partial<MetadError>).status))) throw error;
+    // A credential may allow the write without this list.
+    if ((error as Partial<MetadError>).status !== 403) throw error;
   }
   return networks;
 }

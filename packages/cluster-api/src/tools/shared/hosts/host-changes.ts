@@ -60,9 +60,7 @@ export interface HostChange {
 /** Plans one write, which fails if the host or the owner of a new address has changed since it was read. */
 export function planChange(change: HostChange): BatchPlan {
   const { before, owners = new Map<string, Host>(), boot } = change;
-  const { name, isLegacyCluster } = before;
-  const operations =
-    name === null || isLegacyCluster ? addressOperations(change) : hostOperations(name, change);
+  const operations = before.name === null ? addressOperations(change) : hostOperations(before.name, change);
   return {
     differences: [
       ...addressDifferences(change),
@@ -113,7 +111,6 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const fields = {
     ...settings,
     ...((isNew || addresses.join() !== old.addresses.join()) && { addresses }),
-    // Only if they change, because a node up to release 0.5.0 refuses the field `macs`.
     ...(macs.join() !== old.macs.join() && { macs }),
     // The cluster gives a new host `defaultGrantWithoutRules` (its own data, and no rules), so that grant need not be sent.
     ...(hostGrant &&
@@ -190,10 +187,7 @@ function releasedGrantDifferences(change: HostChange): Difference[] {
   );
 }
 
-/**
- * Writes the mapping and rules of each address directly. This is for addresses without a host, and for all addresses
- * below feature level 3, where the cluster has no records of hosts.
- */
+/** Writes the mapping and rules of addresses that have no host. */
 function addressOperations({ before, addressGrants }: HostChange): BatchOperation[] {
   const gone = before.addressGrants.filter(
     ({ address }) => !addressGrants.some((one) => one.address === address),

@@ -16,21 +16,16 @@ export interface Host {
   readonly name: string | null;
   /** The host's IP addresses and then its MAC addresses, each with its grant. */
   readonly addressGrants: readonly AddressGrant[];
-  /** The host as the API returns it. Null if it is missing or has no name, and below feature level 3. */
+  /** The host as the API returns it. Null if it is missing or has no name. */
   readonly record: ManagedHost | null;
-  /**
-   * Whether the cluster is below feature level 3, and so has no records of hosts. The key `node` of a mapping then
-   * gives an address its host name.
-   */
-  readonly isLegacyCluster: boolean;
-  /** Batch conditions that hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
+  /** Batch conditions that hold while the host is unchanged. */
   readonly conditions: readonly BatchCondition[];
 }
 
 /** Stands for a host that does not exist. Its condition holds while nobody creates the host. */
 export function missingHost(name: string): Host {
   const conditions = [{ tree: 'host', path: `/${name}`, absent: true }] as const;
-  return { name, addressGrants: [], record: null, isLegacyCluster: false, conditions };
+  return { name, addressGrants: [], record: null, conditions };
 }
 
 /** Converts a record of the API. `version` is the version at which it was read, for the condition. */
@@ -40,7 +35,6 @@ export function hostOf(record: ManagedHost, version: number): Host {
     name,
     addressGrants: allAddressesOf(record).map((address) => ({ address, ...grantOfAddress(record, address) })),
     record,
-    isLegacyCluster: false,
     conditions: [{ tree: 'host', path: `/${name}`, version }],
   };
 }
@@ -82,15 +76,13 @@ export function waitingNetworks({ record }: Host, addressGrants: readonly Addres
 export function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
   const waiting = waitingNetworks(host, host.addressGrants);
   if (host.addressGrants.length > 0) return waiting.length > 0 ? waiting : undefined;
-  // A host without addresses that moves to another network must leave its old one. Below feature level 4, the cluster
-  // would keep the old network, whose DHCP hook could then bind the host again.
+  // A host without addresses that moves to another network must leave its old one, whose DHCP hook could bind it again.
   return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
 }
 
 /** Reads the mapping and rules of one address, as if it belonged to no host. */
 export async function readAddressWithoutHost(
   address: string,
-  { isLegacyCluster }: Pick<Host, 'isLegacyCluster'>,
   { client, signal }: { readonly client: MetadManageClient; readonly signal: AbortSignal },
 ): Promise<Host> {
   const path = `/${address}`;
@@ -100,15 +92,9 @@ export async function readAddressWithoutHost(
   const grant = grantOf({ mapping, rules: Object.values(rulesRead.rules)[0] ?? null });
   const conditions: BatchCondition[] = [
     { tree: 'mapping', path, ...(mappingRead.found ? { version: mappingRead.version } : { absent: true }) },
+    { tree: 'rule', path, ...(grant.rules ? { version: rulesRead.version } : { absent: true }) },
   ];
-  if (!isLegacyCluster)
-    conditions.push({
-      tree: 'rule',
-      path,
-      ...(grant.rules ? { version: rulesRead.version } : { absent: true }),
-    });
-  const name = isLegacyCluster ? nameIn(grant.mapping) : null;
-  return { name, addressGrants: [{ address, ...grant }], record: null, isLegacyCluster, conditions };
+  return { name: null, addressGrants: [{ address, ...grant }], record: null, conditions };
 }
 
 /** Returns the host name that a mapping implies: `web-1` if the key `node` leads to `/nodes/web-1`. */
