@@ -243,7 +243,7 @@ groups:
           page: docs/operations/incidents.md#files-that-would-not-load
 
       - alert: MetadBackupOverdue
-        # One alert for each place. If no place is overdue, the last backup anywhere is used, as below feature level 6.
+        # One alert for each place. If no place is overdue, the last backup anywhere is used, because a record may have no place.
         # A node that is cut off is missing the last record, or still has a retired place. An empty one has no record.
         expr: >-
           min by (job, place) (metad_backup_place_overdue unless on (job, instance) metad_stale == 1) > 0

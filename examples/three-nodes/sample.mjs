@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
@@ -23,7 +22,6 @@ export async function loadSampleIfEmpty(manageUrl) {
     const shown = await request(`${manageUrl}/v1/${kind}`, { headers: { accept: 'application/json' } });
     if (Object.keys(JSON.parse(shown)).length > 0) return false;
   }
-  await untilHostsWork(manageUrl);
   // The user's contexts and variables belong to other clusters.
   const env = { METADCTL_CONFIG: '/dev/null', METADCTL_ENDPOINTS: manageUrl };
   try {
@@ -44,17 +42,6 @@ export async function bootSampleHosts(metadataUrl) {
   const read = (address) =>
     request(`${metadataUrl}/self?consistency=linearizable`, { headers: { 'x-forwarded-for': address } });
   await Promise.allSettled(SAMPLE_ADDRESSES.map(read));
-}
-
-/** A new cluster gets the feature level of hosts a moment after its first leader. */
-async function untilHostsWork(manageUrl) {
-  for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(50)) {
-    try {
-      return await request(`${manageUrl}/v1/hosts`, {});
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-    }
-  }
 }
 
 async function request(url, init) {

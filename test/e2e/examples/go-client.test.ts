@@ -5,7 +5,6 @@ import { BUILD_FLAGS } from '../../../release/go.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS, runGo } from '../../harness/go.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
 import { read, stepsIn } from '../../manual/markdown.ts';
 import { ROOT } from '../../parts.ts';
 import { skipFor } from '../../skips.ts';
@@ -20,7 +19,6 @@ test('another module uses the Go client as its page says', {
   await cluster.add(1);
   await cluster.form(1);
   const manage = cluster.client([1]);
-  await waitUntil(async () => (await manage.cluster.status()).feature_level >= 3, 'feature level 3');
   await manage.hosts.put('web-2', { addresses: ['10.0.0.12'], data: { zone: 'b' } });
   const folder = join(cluster.scratch('modules'), 'mine');
   mkdirSync(folder, { recursive: true });

@@ -54,10 +54,6 @@ async function boot(vm: number): Promise<string> {
 beforeAll(async () => {
   await cluster.add(1, ...tls.flags);
   await cluster.form(1);
-  await waitUntil(
-    async () => (await cluster.client().cluster.status()).feature_level >= 8,
-    'feature level 8',
-  );
   const [file, endpoint] = [join(files, 'hv1.yaml'), `https://127.0.0.1:${port()}`];
   const flags = ['--managed-bridges', 'vmbr1', '--out', file, '--endpoints', endpoint, '--ca', tls.ca];
   await metadctlOk('gateway', 'add', 'hv1', ...flags);

@@ -40,13 +40,8 @@ describe('the file of SSH keys', skipFor(missingGo), () => {
   const addHost = (data: object): Promise<void> =>
     write('PUT', 'hosts/web', { addresses: ['127.0.0.1'], data });
 
-  test('gets no key that could not be revoked, because it is the only value of its host', async () => {
-    await addHost({ 'ssh-keys': { ann: 'A' } });
-    expect(apply()).toEqual([1, '']);
-  });
-
-  test('loses each revoked key, also the last one', async () => {
-    await addHost({ hostname: 'web', 'ssh-keys': { ann: 'A', bob: 'B' } });
+  test('loses each revoked key, also the last value of its host', async () => {
+    await addHost({ 'ssh-keys': { ann: 'A', bob: 'B' } });
     expect(apply()).toEqual([0, 'A\nB\n']);
     await write('DELETE', 'data/nodes/web/ssh-keys/ann');
     expect(apply()).toEqual([0, 'B\n']);
@@ -55,7 +50,7 @@ describe('the file of SSH keys', skipFor(missingGo), () => {
   });
 
   test('keeps its keys if the host is unknown, and if no node answers', async () => {
-    await addHost({ hostname: 'web', 'ssh-keys': { ann: 'A' } });
+    await addHost({ 'ssh-keys': { ann: 'A' } });
     expect(apply()).toEqual([0, 'A\n']);
     await write('DELETE', 'hosts/web');
     expect(apply()).toEqual([1, 'A\n']);

@@ -1,14 +1,11 @@
-import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { RELEASES } from '../../harness/earlier-releases.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { stepsIn } from '../../manual/markdown.ts';
-import { ROOT } from '../../parts.ts';
 import { Operator } from './operator.ts';
 
 // Follows two pages of the guide as one story, and compares the output. Steps that need apt are left to the system tests.
-// For the tasks that `metadctl cluster` does, it follows the guide of release 0.6.0, whose steps must keep working.
+// For the tasks that `metadctl cluster` does, it follows the manual's procedures without that command.
 
 const RUNNING = 'docs/guide/keep-it-running.md';
 const RECOVER = 'docs/guide/recover.md';
@@ -51,27 +48,14 @@ function patternOf(output: string): RegExp {
   return new RegExp(`^${lines.map((line) => `(.*\n)?${line}`).join('\n')}$`, 's');
 }
 
-function followEarlier(page: string, heading: string): Promise<void> {
-  const text = execFileSync('git', ['show', `${RELEASES['0.6.0'].commit}:${page}`], { cwd: ROOT });
-  // The commands must work unchanged, but this warning has been reworded.
-  const reworded = String(text).replace(
-    'it has any damage that its node has',
-    'it may contain undetected damage from its source node',
-  );
-  return follow(page, heading, reworded);
-}
-
-async function follow(page: string, heading: string, text?: string): Promise<void> {
-  const steps = stepsIn(page, heading, text);
+async function follow(page: string, heading: string): Promise<void> {
+  const steps = stepsIn(page, heading);
   expect(steps).not.toEqual([]);
-  // The guide of an earlier release does not have the last column of metadctl status.
-  const shape = (output: string) =>
-    shapeOf(text === undefined ? output : output.replace(/ +RTT$|(?<=iB) +(\d+ ms|-)$/gm, ''));
   for (const { command, output } of steps) {
     const pattern = patternOf(output ?? '…');
-    const look = async (): Promise<string> => shape((await operator.run(command)).output);
+    const look = async (): Promise<string> => shapeOf((await operator.run(command)).output);
     if (LOOKS.test(command)) await expect.poll(look, { timeout: 60_000, interval: 250 }).toMatch(pattern);
-    else expect(shape(await run(command)), command).toMatch(pattern);
+    else expect(shapeOf(await run(command)), command).toMatch(pattern);
   }
 }
 
@@ -80,7 +64,8 @@ test('Check the health', () => follow(RUNNING, '## Check the health'));
 test('Take a backup', () => follow(RUNNING, '## Take a backup'));
 
 test('Renew the certificates', async () => {
-  await followEarlier(RUNNING, '## Renew the certificates');
+  const [renewal] = stepsIn('docs/operations/certificates.md', '## Renew them');
+  await run(renewal?.command ?? 'false');
   for (const id of cluster.ids)
     await waitUntil(() => cluster.process(id).log.includes('reloaded'), `a reload of node ${id}`);
 });
@@ -93,12 +78,20 @@ test('Data was deleted', async () => {
 test('A node is lost', async () => {
   await cluster.stop(3);
   await follow(RECOVER, '## A node is lost');
-  await followEarlier(RECOVER, '### Its data is lost');
+  await run(`ssh root@10.0.0.3 'rm -rf /var/lib/metad && systemctl start metad'`);
+  expect(await run('metadctl member replace 3 3 10.0.0.3:21001')).toMatch(
+    /node 3 votes\nthe cluster can lose 1 more voter\n$/,
+  );
 });
 
 test('The quorum is lost', async () => {
   await run('metadctl status --wait');
   await cluster.kill9(2, 3);
-  await followEarlier(RECOVER, '## The quorum is lost');
+  const backup = await run('metadctl backup metad.backup --force --local --endpoints https://10.0.0.1:9611');
+  expect(backup).toContain('no quorum has confirmed this backup');
+  await follow('docs/operations/backup-and-restore.md', '## Restore');
+  expect(await run('metadctl status --wait')).toMatch(
+    / 1099511627776 .*the cluster can lose 1 more voter\n$/s,
+  );
   expect(await run('metadctl get /roles/web/workers --endpoints https://10.0.0.3:9611')).toBe('4\n');
 });

@@ -35,7 +35,7 @@ export class Operator {
       await metadctlOk('cert', 'node', '--dir', pki, '--id', `${id}`, '--address', '127.0.0.1');
       const etc = join(this.#rootOf(id), 'etc/metad');
       cpSync(pki, etc, { recursive: true });
-      mkdirSync(join(this.#rootOf(id), 'root'));
+      mkdirSync(join(this.#rootOf(id), 'tmp'));
       await this.#cluster.add(
         id,
         ...[
@@ -104,7 +104,7 @@ export class Operator {
       [`10.0.0.${id}:21001`, addr],
       [`10.0.0.${id}:9611`, `127.0.0.1:${ports.manage}`],
       ['/var/lib/metad', dataDir],
-      ['/root/', `${this.#rootOf(id)}/root/`],
+      ['/tmp/metad.backup', `${this.#rootOf(id)}/tmp/metad.backup`],
     ];
   }
 

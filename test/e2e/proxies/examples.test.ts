@@ -19,12 +19,8 @@ beforeAll(async () => {
     [NEIGHBOR]: { name: '/neighbor' },
   });
   await cluster.manage(1, 'PUT', '/v1/sessions', { default: 'reported' });
-  // The cluster reaches the feature level a moment after its start.
-  await waitUntil(
-    async () =>
-      (await cluster.manage(1, 'PUT', '/v1/networks/default', { holdUnregistered: true })).status === 200,
-    'the settings of the network',
-  );
+  const settings = await cluster.manage(1, 'PUT', '/v1/networks/default', { holdUnregistered: true });
+  expect(settings.status).toBe(200);
   await cluster.converged();
 });
 
