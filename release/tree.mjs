@@ -7,16 +7,8 @@ import { downloadLibatomic, downloadNode } from './runtime.mjs';
 import { ROOT, VERSION } from './workspace.mjs';
 
 /** Operators need these without a checkout. */
-const DOCUMENTS = [
-  'LICENSE',
-  'README.md',
-  'CHANGELOG.md',
-  'CHANGELOG-ARCHIVE.md',
-  'SECURITY.md',
-  'docs',
-  'integrations/docs',
-];
-const EXAMPLES = ['confd', 'helm', 'hypervisor', 'monitoring', 'opentofu', 'proxies', 'ssh-keys'].map(
+const DOCUMENTS = ['LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs', 'integrations/docs'];
+const EXAMPLES = ['confd', 'helm', 'monitoring', 'opentofu', 'proxies', 'ssh-keys'].map(
   (name) => `examples/${name}`,
 );
 

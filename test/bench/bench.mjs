@@ -116,8 +116,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   wake        from a write until a waiter on another node has it, compared with a watch of etcd (if it is on the PATH)
   agent       metad-agent's memory, idle CPU, and time from a write to the replaced file, compared with confd (if the
               variable BENCH_CONFD names its binary); needs Go
-  gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with the HAProxy
-              recipe, and what other traffic loses; needs Go, root, nft and haproxy
+  gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with HAProxy,
+              and what other traffic loses; needs Go, root, nft and haproxy
   assignments  time until a gateway serves a new tenant's VM, also beside 4,000 networks; needs root
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
               the metadata port

@@ -40,7 +40,7 @@ function itemOf(name: string, comment = ''): string {
     .replace(/^ *\* ?/gm, '')
     .trim()
     .split('\n\n');
-  return `- \`${name}\`${paragraph && `: ${paragraph.replaceAll('\n', ' ').replace('@deprecated', 'Deprecated.')}`}`;
+  return `- \`${name}\`${paragraph && `: ${paragraph.replaceAll('\n', ' ')}`}`;
 }
 
 /** Turns `(path: string, options: PageOptions & { readonly limit?: number })` into `path, { limit, ...PageOptions }`. */

@@ -17,8 +17,8 @@ interface Alert {
 }
 
 /**
- * The messages, alert rules and packages of earlier releases print these links, or quote these headings, and stay in
- * use after an upgrade. Never remove an entry, and add the new links of each release.
+ * The messages, alert rules and packages of the previous release print these links, or quote these headings, and can
+ * stay in use after an upgrade. Update the list with each release.
  */
 const RELEASED_LINKS = [
   ...['configuration.md', 'metadctl.md', 'metrics.md', 'routes.md'].map((link) => `docs/${link}`),
@@ -38,9 +38,7 @@ const RELEASED_LINKS = [
     'enrollment.md#the-tenant-boundary',
     'enrollment.md#warnings',
     'fail-over.md#stale-nodes',
-    'full-disk.md',
     'gateways.md#unserved-vms',
-    'hypervisor-recipe.md',
     'incidents.md#a-corrupt-state',
     'incidents.md#a-damaged-log',
     'incidents.md#a-damaged-node',
@@ -52,42 +50,25 @@ const RELEASED_LINKS = [
     'incidents.md#guests-are-locked-out',
     'incidents.md#guests-fail-to-apply-a-change',
     'incidents.md#nodes-have-different-data',
+    'incidents.md#recover-from-the-surviving-copies',
     'incidents.md#the-majority-was-wrong',
     'kubernetes.md',
     'learners.md#monitoring',
     'libvirt.md',
     'limits.md#a-full-state',
     'limits.md#clients',
-    'limits.md#clocks',
     'limits.md#slow-and-failing-disks',
-    'lost-disk.md#a-quarantined-node',
-    'lost-majority.md#a-lost-majority',
     'monitoring.md#gateways',
-    'monitoring.md#invited-learners',
     'monitoring.md#the-log',
     'monitoring.md#what-expires',
-    'new-addresses.md',
-    'off-site-backups.md#watch-it',
     'opentofu.md',
     'profiles.md#files-that-add-up',
     'reboots.md#protect-existing-vms',
     'sizing.md',
     'slow-nodes.md',
-    'stale-nodes.md',
     'start-a-cluster.md#stop-restart-reload',
   ].map((link) => `docs/operations/${link}`),
 ];
-
-/** These pages only redirect the readers of earlier releases. */
-const POINTERS = [
-  'README.md',
-  'full-disk.md',
-  'lost-disk.md',
-  'lost-majority.md',
-  'new-addresses.md',
-  'off-site-backups.md',
-  'stale-nodes.md',
-].map((name) => `docs/operations/${name}`);
 
 const files = readFiles(ROOT);
 const pages = files.filter(({ path }) => /^docs\/.*\.md$/.test(path));
@@ -114,7 +95,7 @@ test('docs/operations/monitoring.md lists the alerts', async () => {
 test('the index leads to every page', () => {
   const index = read('docs/README.md');
   const missing = pages.filter(({ path }) => !index.includes(`(${relative('docs', path)})`));
-  expect(missing.map(({ path }) => path).toSorted()).toEqual(['docs/README.md', ...POINTERS]);
+  expect(missing.map(({ path }) => path)).toEqual(['docs/README.md']);
 });
 
 // If the limit is reached, move something to the reference, which has no limit. Don't compress the sentences.
@@ -123,7 +104,7 @@ test('the guide can be read in an hour', () => {
   expect(guide.flatMap(({ text }) => text.match(/\S+/g) ?? []).length).toBeLessThan(9000);
 });
 
-test('the links in messages, alerts, packages and earlier releases lead to their page', () => {
+test('the links in messages, alerts, packages and the previous release lead to their page', () => {
   const shipped = files.filter(({ path }) =>
     /^(packages\/[^/]+\/src|release|examples)\/.*(?<!\.md)$|^integrations\/.*(?<!_test)\.go$/.test(path),
   );

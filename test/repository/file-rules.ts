@@ -5,7 +5,7 @@ const REQUIRED = ['.ci', 'LICENSE', 'README.md', 'examples', 'packages', 'test']
 const OPTIONAL = [
   ...['.github', '.gitignore', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'release'],
   ...['biome.json', 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'tsconfig.json'],
-  ...['CHANGELOG-ARCHIVE.md', 'integrations'],
+  'integrations',
 ];
 
 /** For the files that Git tracks. */

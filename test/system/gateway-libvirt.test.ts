@@ -6,15 +6,7 @@ import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { APT_INSTALL } from './debian.ts';
 import { commandsIn } from './document.ts';
-import {
-  BOOT_LIMIT_MS,
-  emulated,
-  HYPERVISOR,
-  HYPERVISOR_PACKAGES,
-  Lan,
-  NODES,
-  RECIPE,
-} from './hypervisor.ts';
+import { BOOT_LIMIT_MS, emulated, HYPERVISOR, HYPERVISOR_PACKAGES, Lan, NODES } from './hypervisor.ts';
 import { Machines } from './machines.ts';
 import { ROOT, sh } from './shell.ts';
 
@@ -260,41 +252,5 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
       await onHypervisor('dpkg --purge metad-gateway; unplug web-4 tap0');
       expect(await onHypervisor('find /etc /usr /var/lib -name "metad-gateway*"')).toBe('');
     });
-  });
-
-  test('replaces the recipe, after a dry run has listed the VMs that would lose their metadata', async () => {
-    const [REGISTER = ''] = commandsIn(RECIPE, '## Boot a VM');
-    const [DRY_RUN = '', ADD_NIC = '', SWITCH = ''] = commandsIn(REFERENCE, '## Move from the recipe');
-    await operate(
-      'metadctl host remove web-3 --data --yes; metadctl gateway remove hv1; rm hv1.gateway.yaml',
-    );
-    await lan.follow(RECIPE, '## Set up the hypervisor');
-    await operate(REGISTER);
-    await onHypervisor(`
-      plug web-3 br0 vm-web-3 ${MAC}; ip link set vm-web-3 address fe:${MAC.slice(3)}
-      /etc/metad-guests/pin-guests.sh; lease web-3`);
-    await untilServed('web-3', 'web-3');
-    const instanceId = (): Promise<string> =>
-      onHypervisor('on web-3 curl -sf http://169.254.169.254/latest/meta-data/instance-id');
-    const before = await instanceId();
-    await startPaused('known', '52:54:00:00:00:14');
-    await startPaused('forgotten', '52:54:00:00:00:15');
-
-    const plan = await operate(DRY_RUN);
-    expect(plan).toMatch(/ known +52:54:00:00:00:14@lan +web-4 +served$/m);
-    expect(plan).toMatch(/ forgotten +52:54:00:00:00:15@lan +- +no metadata/);
-    expect(await instanceId()).toBe(before);
-    await expect(operate(SWITCH)).rejects.toThrow('would lose the metadata');
-    expect(await instanceId()).toBe(before);
-
-    await onHypervisor(`virsh destroy forgotten; metad-gateway attach vm-web-3 --mac ${MAC}`);
-    await operate(ADD_NIC);
-    await waitUntil(() => operate(SWITCH), 'the switch');
-    await untilServed('web-3', 'web-3');
-    expect(await instanceId()).toBe(before);
-    expect(await status()).not.toContain('warning');
-    await onHypervisor('ip -n web-3 address flush eth0; lease web-3');
-    expect(await lan.leaseOf(MAC)).toMatch(/^10\.0\.0\.1\d\d$/);
-    await untilServed('web-3', 'web-3');
   });
 });

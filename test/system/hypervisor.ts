@@ -7,7 +7,6 @@ import { commandsIn, commandsToStartCluster } from './document.ts';
 import type { Machines } from './machines.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
 
-export const RECIPE = 'docs/operations/hypervisor-recipe.md';
 export const HYPERVISOR = '10.0.0.21';
 /** It only answers ARP, and DHCP after `serveDhcp`. */
 export const ROUTER = '10.0.0.254';
@@ -21,7 +20,7 @@ export const IMAGES = '/var/lib/libvirt/images';
 /** The `setup` of `Machines.connect` for a hypervisor with libvirt. */
 export const HYPERVISOR_PACKAGES = `
   ${APT_INSTALL} libvirt-daemon-system libvirt-clients virtinst qemu-system-x86 qemu-utils ifupdown bridge-utils procps isc-dhcp-client
-  ${APT_INSTALL} --download-only haproxy nftables dnsmasq-base
+  ${APT_INSTALL} --download-only nftables
 `;
 
 /** The only changes to a page's VM, in XML, by virt-install or by OpenTofu: one emulated processor, and an image without a boot loader. */

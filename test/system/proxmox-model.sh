@@ -1,17 +1,11 @@
 #!/bin/bash
-# A model of how Proxmox VE connects and filters a VM. Installed as `qm` and as `pvesm`. A VM is the network namespace vmID,
+# A model of how Proxmox VE connects and filters a VM. Installed as `qm`. A VM is the network namespace vmID,
 # with one NIC. The facts are from Network.pm of pve-common, Firewall.pm of pve-firewall, proxmox-firewall and qemu-server.
 #
 # /etc/pve/firewall/backend names the firewall: pve-firewall, proxmox-firewall or none. It filters a VM that has
 # /etc/pve/firewall/ID.fw, with the default options and an IP filter. In the model, that file holds only the IP address.
 set -euo pipefail
 shopt -s nullglob
-
-if [ "${0##*/}" = pvesm ]; then
-  [ "$1 $2 $4 $6 $7" = 'add dir --path --content snippets' ]
-  echo "$5" > "/etc/pve/storage-$3"
-  exit
-fi
 
 command=$1 id=$2
 config=/etc/pve/nodes/pve/qemu-server/$id.conf
@@ -124,12 +118,6 @@ plug() {
   fi
 }
 
-hook() {
-  local volume
-  volume=$(option $id hookscript)
-  [ -z "$volume" ] || "$(cat /etc/pve/storage-${volume%:*})/${volume#*:}" $id $1
-}
-
 case $command in
   create) echo "smbios1: uuid=$(cat /proc/sys/kernel/random/uuid)" > $config ;;
   config) cat $config ;;
@@ -146,19 +134,17 @@ case $command in
   set)
     sed -i "/^${3#--}:/d" $config
     echo "${3#--}: $4" | sed -E 's/(..:){5}../\U&/' >> $config
-    # A running VM keeps its port, and no hook runs.
+    # A running VM keeps its port.
     if [ $3 = --net0 ] && [ -e /sys/class/net/$tap ]; then unplug; plug; fi
     ;;
   start)
-    hook pre-start
     update_firewall
     ip netns add vm$id
     ip link add $tap type veth peer name eth0 address $(nic $id virtio) netns vm$id
     plug
     ip -n vm$id link set eth0 up
-    hook post-start
     ;;
-  # The model stops a VM as a crash does: without a hook. The filter goes with a destroyed VM.
+  # The filter goes with a destroyed VM.
   stop | destroy)
     if [ -e /sys/class/net/$tap ]; then
       ip netns pids vm$id | xargs -r kill

@@ -1,4 +1,4 @@
-# Functions for the hypervisors of libvirt.test.ts and proxmox.test.ts. Network namespaces stand in for guests, because they start at once.
+# Functions for the hypervisor of hypervisor.ts. Network namespaces stand in for guests, because they start at once.
 
 # plug NAME BRIDGE PORT MAC [ADDRESS]: adds a machine. With an address, it takes every other one for a neighbour.
 plug() {
@@ -12,27 +12,8 @@ plug() {
   fi
 }
 
-# reserve BRIDGE MAC ADDRESS: adds a reservation, which only pin-guests.sh will read.
-reserve() { grep -q $2 /etc/metad-guests/$1.conf || echo dhcp-host=$2,$3 >> /etc/metad-guests/$1.conf; }
-
-# filter PORT MAC ADDRESS: does to a port what libvirt does when the page's domain starts.
-filter() {
-  ip link set $1 address fe:${2#*:}
-  cat > /tmp/binding.xml << END
-<filterbinding>
-  <owner><name>$1</name><uuid>$(cat /proc/sys/kernel/random/uuid)</uuid></owner>
-  <portdev name='$1'/>
-  <mac address='$2'/>
-  $(sed -n "s/10.0.0.13/$3/; /<filterref/,/<\/filterref/p" /root/web-3.xml)
-</filterbinding>
-END
-  virsh --quiet nwfilter-binding-create /tmp/binding.xml > /dev/null
-  /etc/libvirt/hooks/qemu.d/pin-guests.sh $1 started begin -
-}
-
 # unplug NAME PORT
 unplug() {
-  virsh --quiet nwfilter-binding-delete $2 &> /dev/null || true
   ip link delete $2
   ip netns delete $1
 }

@@ -8,13 +8,13 @@ import type { Job, Throughput } from '../programs/gateway-load.ts';
 import { digits, printTable } from '../report.mjs';
 
 // Everything runs in the namespaces of one hypervisor, with one node. The guests share the namespace `guests`, where each
-// source address leaves by its own veth. The gateway serves br0, and the recipe serves br1.
+// source address leaves by its own veth. The gateway serves br0, and HAProxy serves br1.
 
 const PORTS = 250;
 const NEW_PORTS = 10;
 const READS_PER_SECOND = 200;
-const RECIPE_GUEST = {
-  tap: 'vm-recipe',
+const PROXY_GUEST = {
+  tap: 'vm-proxy',
   mac: '52:54:00:ff:00:01',
   address: '10.2.0.1',
   bridge: 'br1',
@@ -22,7 +22,7 @@ const RECIPE_GUEST = {
 };
 const DATA = { name: 'web', role: 'frontend', release: '2.14.1' };
 
-type Guest = typeof RECIPE_GUEST;
+type Guest = typeof PROXY_GUEST;
 
 function guest(number: number): Guest {
   const [high, low] = [number >> 8, number & 255];
@@ -66,7 +66,7 @@ neighbour add 169.254.169.254 lladdr 02:00:00:00:00:fe dev ${tap}
 END
     define ${tap} ${tap} ${mac}`);
   const client =
-    one === RECIPE_GUEST ? { addresses: [`${address}@red`] } : { addresses: [], macs: [`${mac}@lan`] };
+    one === PROXY_GUEST ? { addresses: [`${address}@red`] } : { addresses: [], macs: [`${mac}@lan`] };
   await hypervisor.put(`hosts/${tap}`, { ...client, data: DATA });
 }
 
@@ -159,31 +159,27 @@ async function printPorts(
   );
 }
 
-/** Sets up examples/hypervisor and haproxy-networks.cfg for one guest. */
-async function startRecipe(hypervisor: Hypervisor): Promise<void> {
-  const { tap, mac, address } = RECIPE_GUEST;
-  await addVm(hypervisor, RECIPE_GUEST);
+/** Runs haproxy-networks.cfg for one guest, in a namespace that has the MAC address of the guest's router. */
+async function startProxy(hypervisor: Hypervisor): Promise<void> {
+  await addVm(hypervisor, PROXY_GUEST);
   await hypervisor.put('networks/red', { proxies: ['127.0.0.1'] });
   await hypervisor.run(`
-    ip netns add red; ip link add md-br1 master br1 up type veth peer name eth0 address 02:00:a9:fe:a9:fe netns red
+    ip netns add red; ip link add md-br1 master br1 up type veth peer name eth0 address 02:00:00:00:00:fe netns red
     ip -n red link set eth0 up; ip -n red address add 169.254.169.254/32 dev eth0; ip -n red route add default dev eth0
-    nft -f ${ROOT}/examples/hypervisor/rules.nft
-    nft 'add element bridge metad ports { "${tap}" }; add element bridge metad namespaces { "${tap}" . "md-br1" }
-      add element bridge metad macs { "${tap}" . ${mac} }; add element bridge metad addresses { "${tap}" . ${address} }'
     sed -E '/namespace blue|server node-[23]/d; s/:8080/:${METADATA_PORT}/' ${ROOT}/examples/proxies/haproxy-networks.cfg > /run/haproxy.cfg
     haproxy -D -f /run/haproxy.cfg &> /run/haproxy.log || { cat /run/haproxy.log; false; }`);
 }
 
 async function printReads(hypervisor: Hypervisor, { seconds, passes }: SuiteOptions): Promise<void> {
-  await startRecipe(hypervisor);
-  const addresses = [guest(1).address, RECIPE_GUEST.address];
+  await startProxy(hypervisor);
+  const addresses = [guest(1).address, PROXY_GUEST.address];
   const rounds = Math.ceil(READS_PER_SECOND * seconds * passes);
   const rows: string[][] = [];
   for (const [name, keeps] of Object.entries({ 'a kept connection': true, 'a new connection': false })) {
     const measure = () => hypervisor.run(job('guests', { type: 'reads', addresses, rounds, keeps }));
     await measure();
-    const [gateway, recipe] = JSON.parse(await measure());
-    rows.push([name, digits(gateway, 3), digits(recipe, 3), digits(gateway / recipe, 2)]);
+    const [gateway, proxy] = JSON.parse(await measure());
+    rows.push([name, digits(gateway, 3), digits(proxy, 3), digits(gateway / proxy, 2)]);
   }
-  printTable(['a read, median', 'gateway ms', 'HAProxy recipe ms', 'ratio'], rows);
+  printTable(['a read, median', 'gateway ms', 'HAProxy ms', 'ratio'], rows);
 }
