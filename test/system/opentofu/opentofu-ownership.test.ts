@@ -1,20 +1,16 @@
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { useCluster } from '../../harness/cluster.ts';
-import { whyNoReleases } from '../../harness/earlier-releases.ts';
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Cluster, useCluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { skipFor } from '../../skips.ts';
-import {
-  host,
-  installEarlierProvider,
-  installProvider,
-  missingTofu,
-  resource,
-  Workspace,
-} from './workspace.ts';
+import { ROOT } from '../shell.ts';
+import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 
 // What a configuration owns, and what it leaves to others. `opentofu-refactor` has random cases.
+
+const RECORDINGS = join(ROOT, 'integrations/testdata/releases');
 
 const cluster = useCluster();
 vi.setConfig({ testTimeout: 600_000 });
@@ -220,55 +216,42 @@ describe('the provider', skipFor(missingTofu), () => {
     expect(await tofu.plan()).toContain('the planned writes were not validated');
   });
 
-  test('opens a state of 0.5.0 with an empty plan, and goes on', skipFor(whyNoReleases()), async () => {
-    const all = (release: number) =>
-      host(
-        'fixed',
-        `addresses = ["10.5.0.1@default", "FD00:5::1@old"]
-         networks = ["spare"]
-         tenant = "shop"
-         rules = { "/nodes/fixed" = "allow" }
-         data = { release = ${release} }
-         identity = { audiences = ["vault"] }
-         boot_files = { meta-data = "instance-id: i-5" }
-         boot_files_wo = { user-data = "#!/bin/echo ${release}" }`,
-      ) +
-      host('leased', `networks = ["old"]\ntenant = "t${release}"`) +
-      host('imported', 'addresses = ["10.5.0.3"]') +
-      resource('metad_data', `path = "/old"\nvalue = [${release}, true]`) +
-      resource('metad_network', `name = "old"\nmax_lag = ${release}`) +
-      resource('metad_range', `range = "FD00:6::/64@default"\nmapping = { role = "/roles/${release}" }`);
-    const earlier = { ...env, ...(await installEarlierProvider(cluster.scratch('home'), '0.5.0')) };
-    await write('PUT', '/v1/hosts/imported', { addresses: ['10.5.0.3'] });
-    const first = all(1) + importing('metad_host.imported', 'imported/without-data');
-    const old = await Workspace.open(cluster.scratch('state'), earlier, first);
-    await old.apply();
-    await write('PUT', '/v1/hosts/leased/addresses/10.5.0.2@old');
-    await write('PUT', '/v1/hosts/fixed/addresses/52:54:00:00:05:01@lan');
-    await write('PUT', '/v1/hosts/leased/addresses/52:54:00:00:05:02@old');
-    await old.expectEmptyPlan();
-    await write('PUT', '/v1/data/old', 'hidden');
-    await old.apply('-refresh-only');
-    expect(old.state).toMatch(/"\/old": ?"[\da-f]{64}"/);
+  const releases = globSync('*/provider', { cwd: RECORDINGS }).map(dirname);
+  test.for(releases)('opens a state of %s with an empty plan, and continues from it', async (release) => {
+    const recording = join(RECORDINGS, release, 'provider');
+    const restored = new Cluster();
+    onTestFinished(() => restored.close());
+    const backup = join(restored.scratch('backup'), 'cluster.backup');
+    writeFileSync(backup, gunzipSync(readFileSync(join(recording, 'cluster.backup.gz'))));
+    await restored.add(1);
+    await restored.start(1, '--restore', backup);
+    const stored = async (path: string) => json(await restored.manage(1, 'GET', path));
+    expect(await restored.manage(1, 'PUT', '/v1/hosts/leased/addresses/52:54:00:00:05:02@old')).toMatchObject(
+      {
+        status: 200,
+      },
+    );
 
-    rmSync(join(old.folder, '.terraform.lock.hcl'));
-    const tofu = await Workspace.open(old.folder, env, all(1));
-    expect(await tofu.ok('version')).not.toContain('metad v0.5.0');
+    const folder = restored.scratch('state');
+    for (const file of ['resources.tf', 'terraform.tfstate'])
+      cpSync(join(recording, file), join(folder, file));
+    const endpoints = { METADCTL_ENDPOINTS: `127.0.0.1:${restored.node(1).ports.manage}` };
+    const tofu = await Workspace.open(folder, { ...env, ...endpoints }, '');
     await tofu.ok('plan', '-detailed-exitcode', '-refresh=false');
     await tofu.expectEmptyPlan();
-    tofu.write(all(2));
+    writeFileSync(join(folder, 'terraform.tfvars'), 'release = 2\n');
     expect(await tofu.apply()).toContain('0 added, 5 changed, 0 destroyed');
-    expect(await read('/v1/hosts/leased')).toMatchObject({
+    expect(await stored('/v1/hosts/leased')).toMatchObject({
       addresses: ['10.5.0.2@old'],
       macs: ['52:54:00:00:05:02@old'],
     });
     await tofu.expectEmptyPlan();
 
     const held = resource('metad_network', 'name = "lan"\nhold_unregistered = true', 'lan');
-    tofu.write(all(2) + held + host('nic', 'macs = ["52-54-00-00-05-0A@lan"]'));
+    tofu.write(held + host('nic', 'macs = ["52-54-00-00-05-0A@lan"]'));
     await tofu.apply();
-    expect(await read('/v1/hosts/nic')).toMatchObject({ addresses: [], macs: ['52:54:00:00:05:0a@lan'] });
-    expect(await read('/v1/networks/lan')).toMatchObject({ holdUnregistered: true });
+    expect(await stored('/v1/hosts/nic')).toMatchObject({ addresses: [], macs: ['52:54:00:00:05:0a@lan'] });
+    expect(await stored('/v1/networks/lan')).toMatchObject({ holdUnregistered: true });
     await tofu.expectEmptyPlan();
   });
 });

@@ -1,11 +1,9 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { GO_ENV, missingGo, PROVIDER_PACKAGE, pathOf, programBuild } from '../../../release/go.ts';
+import { missingGo } from '../../../release/go.ts';
 import { PROVIDER_SOURCE } from '../../../release/provider.ts';
-import { RELEASES, type Release } from '../../harness/earlier-releases.ts';
-import { RELEASE, ROOT, sh } from '../shell.ts';
+import { RELEASE, sh } from '../shell.ts';
 
 const hasTofu = (await sh('command -v tofu || true')).trim() !== '';
 
@@ -26,24 +24,9 @@ export const host = (name: string, attributes: string): string =>
 
 /** Unpacks the released provider into `home`. Returns variables with which `tofu` looks nowhere else. */
 export async function installProvider(home: string): Promise<NodeJS.ProcessEnv> {
-  const env = makeMirror(home);
-  await sh(`tar -C ${home}/mirror -xf ${ARCHIVE}`);
-  return env;
-}
-
-/** Like `installProvider`, but builds an earlier release from the history of this repository. */
-export async function installEarlierProvider(home: string, release: Release): Promise<NodeJS.ProcessEnv> {
-  const env = makeMirror(home);
-  await sh(`git -C ${ROOT} archive ${RELEASES[release].commit} integrations | tar -C ${home} -x`);
-  const folder = join(home, 'mirror', PROVIDER_SOURCE, release, 'linux_amd64');
-  const build = programBuild(PROVIDER_PACKAGE, join(folder, `terraform-provider-metad_v${release}`));
-  await promisify(execFile)(pathOf('go'), build, { cwd: join(home, 'integrations'), env: GO_ENV });
-  return env;
-}
-
-function makeMirror(home: string): NodeJS.ProcessEnv {
   const [mirror, settings] = [join(home, 'mirror'), join(home, 'tofurc')];
   mkdirSync(mirror);
+  await sh(`tar -C ${mirror} -xf ${ARCHIVE}`);
   writeFileSync(settings, `provider_installation {\n  filesystem_mirror {\n    path = "${mirror}"\n  }\n}\n`);
   return { PATH: process.env.PATH, HOME: home, USER: 'tofu', TF_CLI_CONFIG_FILE: settings, TF_INPUT: '0' };
 }
