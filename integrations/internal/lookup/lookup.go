@@ -21,8 +21,8 @@ const (
 	prepareTimeout = 6 * time.Second
 	// An address of this age is as good as a new response, which may also come from a cache.
 	freshAge = 10 * time.Second
-	// Each address but the last gets this much time to connect.
-	attemptTimeout = 500 * time.Millisecond
+	// If an address has not connected after this time, the next one is tried in parallel.
+	attemptDelay = 500 * time.Millisecond
 	// A client may probe all of its nodes at once.
 	maxNodesPerName = 256
 )
@@ -180,19 +180,50 @@ func isUnknownName(err error) bool {
 	return ok && dnsError.IsNotFound
 }
 
-// dialAny returns the first connection, or else the first error.
+// dialAny returns the first connection, or else the error of the first address. It starts the next attempt when an attempt fails,
+// or after attemptDelay. The earlier attempts continue, because a slow address may be the only one that works.
 func dialAny(ctx context.Context, dialer *net.Dialer, addresses []netip.Addr, port string) (net.Conn, error) {
-	var firstError error
-	for i, address := range addresses {
-		attempt := *dialer
-		if i < len(addresses)-1 {
-			attempt.Timeout = attemptTimeout
-		}
-		conn, err := attempt.DialContext(ctx, "tcp", net.JoinHostPort(address.Unmap().String(), port))
-		if err == nil {
-			return conn, nil
-		}
-		firstError = cmp.Or(firstError, err)
+	if len(addresses) == 0 {
+		return nil, errors.New("the name has no address")
 	}
-	return nil, cmp.Or(firstError, errors.New("the name has no address"))
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type attempt struct {
+		conn net.Conn
+		err  error
+		// The index of the address.
+		index int
+	}
+	results, returned := make(chan attempt), make(chan struct{})
+	defer close(returned)
+	dial := func(index int) {
+		conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(addresses[index].Unmap().String(), port))
+		select {
+		case results <- attempt{conn, err, index}:
+		case <-returned:
+			if err == nil {
+				conn.Close()
+			}
+		}
+	}
+	var firstError error
+	for started, failed := 0, 0; failed < len(addresses); {
+		var nextIsDue <-chan time.Time
+		if started < len(addresses) {
+			go dial(started)
+			started++
+			nextIsDue = time.After(attemptDelay)
+		}
+		select {
+		case <-nextIsDue:
+		case result := <-results:
+			if result.err == nil {
+				return result.conn, nil
+			}
+			if failed++; result.index == 0 {
+				firstError = result.err
+			}
+		}
+	}
+	return nil, firstError
 }

@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"syscall"
@@ -79,30 +80,70 @@ func TestTheLastAddressOutlivesAnOutageButNotADeletion(t *testing.T) {
 	})
 }
 
-func TestAllAddressesAreTried(t *testing.T) {
+// dialLoopback dials a name with these addresses, of which only 127.0.0.1 has a listener. `before` runs before each attempt, and
+// can delay or fail it.
+func dialLoopback(t *testing.T, before func(ctx context.Context, host string) error, hosts ...string) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	names := &Names{Resolver: func(context.Context, string, string) ([]netip.Addr, error) {
-		return []netip.Addr{netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("127.0.0.3"), netip.MustParseAddr("127.0.0.1")}, nil
+	names := &Names{Resolver: func(context.Context, string, string) (addresses []netip.Addr, _ error) {
+		for _, host := range hosts {
+			addresses = append(addresses, netip.MustParseAddr(host))
+		}
+		return addresses, nil
 	}}
-	// The first address hangs, and the second refuses the connection.
 	dialer := &net.Dialer{ControlContext: func(ctx context.Context, _, address string, _ syscall.RawConn) error {
-		switch address {
-		case "127.0.0.2:" + port:
+		host, _, _ := net.SplitHostPort(address)
+		return before(ctx, host)
+	}}
+	conn, err := names.Dial(t.Context(), dialer, "node:"+port)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+func TestAllAddressesAreTried(t *testing.T) {
+	canceled := make(chan struct{})
+	// The first address hangs, and the second refuses the connection.
+	err := dialLoopback(t, func(ctx context.Context, host string) error {
+		switch host {
+		case "127.0.0.2":
 			<-ctx.Done()
+			close(canceled)
 			return ctx.Err()
-		case "127.0.0.3:" + port:
+		case "127.0.0.3":
 			return syscall.ECONNREFUSED
 		}
 		return nil
-	}}
-	conn, err := names.Dial(t.Context(), dialer, "node:"+port)
+	}, "127.0.0.2", "127.0.0.3", "127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn.Close()
+	<-canceled
+}
+
+func TestASlowAddressOutlastsTheFailureOfTheNext(t *testing.T) {
+	for _, slowResult := range []error{nil, syscall.ECONNREFUSED} {
+		nextHasStarted := make(chan struct{})
+		err := dialLoopback(t, func(ctx context.Context, host string) error {
+			if host != "127.0.0.1" {
+				close(nextHasStarted)
+				return syscall.ENETUNREACH
+			}
+			select {
+			case <-nextHasStarted:
+				time.Sleep(10 * time.Millisecond)
+				return slowResult
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}, "127.0.0.1", "127.0.0.2")
+		if !errors.Is(err, slowResult) {
+			t.Errorf("got %v, want %v", err, slowResult)
+		}
+	}
 }
