@@ -41,28 +41,9 @@ func (t *target) accessError() error {
 	return nil
 }
 
-// suspectedAccessError is accessError for nodes before 0.6.0, which don't report the access. Their 404 may mean either a missing
-// value or an unregistered machine.
-func (t *target) suspectedAccessError(values snapshot) error {
-	for _, s := range t.sources {
-		switch {
-		case s.state.Access != "":
-		case isWithin(self, s.path) && t.lacksSelf(values):
-			return fmt.Errorf("%w at %s", errUnknown, self)
-		case s.state.Value == nil:
-			return fmt.Errorf("%s is empty, or hidden from this machine by its access rules; nodes older than 0.6.0 return the same response in both cases", s.path)
-		}
-	}
-	return nil
-}
-
-// lacksSelf tells whether the target reads below /self, the machine's own metadata, and /self is missing.
-func (t *target) lacksSelf(values snapshot) bool {
-	return values.at(self) == nil && slices.ContainsFunc(t.Keys, func(key string) bool { return isWithin(key, self) })
-}
-
-// mayUseDefaults tells whether a missing file may be rendered from the template's defaults although the machine may be
-// unregistered. confd does that too.
+// mayUseDefaults tells whether a missing file may be rendered from the template's defaults although the machine is
+// unregistered. confd does that too. However, a target that reads below /self, the machine's own metadata, waits for that path.
 func (t *target) mayUseDefaults(values snapshot) bool {
-	return t.Src != "" && !t.lacksSelf(values)
+	lacksSelf := values.at(self) == nil && slices.ContainsFunc(t.Keys, func(key string) bool { return isWithin(key, self) })
+	return t.Src != "" && !lacksSelf
 }

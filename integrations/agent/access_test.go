@@ -38,9 +38,6 @@ func TestALossOfAccessKeepsTheFiles(t *testing.T) {
 			g.node.Set(withAccess(2, access, `{"self":{}}`))
 			g.untilClaim("/self render 2")
 			g.untilLog(reason)
-			// An older node gives the same answer.
-			g.node.Set(withAccess(3, "", `{"self":{}}`))
-			g.untilClaim("/self render 3")
 			stop()
 
 			// The files would be right by chance, but the lock-out is still a failure.
@@ -69,17 +66,13 @@ func TestTheRemovalOfTheLastValueIsFollowed(t *testing.T) {
 	}
 }
 
-func TestWithoutAKnownAccessAMissingPathKeepsTheFiles(t *testing.T) {
-	for _, access := range []string{"", "a word of a later release"} {
-		g := newGuestWithDefaults(t, access)
-		g.must(g.once())
-		g.node.Set(withAccess(2, access, `{"self":{}}`))
-		g.mustFail(g.once())
-		g.expectContents("default", "1", "1")
-		if g.log.count("/app is empty, or hidden") != 1 || g.log.count("no metadata") > 0 {
-			t.Fatal("the log blames the machine for an empty prefix")
-		}
-	}
+func TestAnUnknownAccessKeepsTheFiles(t *testing.T) {
+	g := newGuestWithDefaults(t, "own")
+	g.must(g.once())
+	g.node.Set(withAccess(2, "a word of a later release", `{"self":{}}`))
+	g.mustFail(g.once())
+	g.expectContents("1", "1", "1")
+	g.untilLog("unknown access")
 }
 
 func TestALockedOutMachineGetsNoNewFile(t *testing.T) {

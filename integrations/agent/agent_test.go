@@ -40,7 +40,7 @@ func TestOnlyARemovalEmptiesAFile(t *testing.T) {
 	g.untilClaim("/self applied 1")
 	g.node.Set(fakenode.State{Handler: http.NotFound})
 	g.untilMoreRequests(3)
-	g.node.Set(selfAt(2, "null"))
+	g.node.Set(withAccess(2, "none", `{}`))
 	g.untilClaim("/self render 2")
 	g.expectFile("keys", "key")
 	g.node.Set(selfAt(3, `{"x":"1"}`))
@@ -49,7 +49,7 @@ func TestOnlyARemovalEmptiesAFile(t *testing.T) {
 }
 
 func TestARootWithoutSelfKeepsTheFile(t *testing.T) {
-	g := newGuest(t, fakenode.State{Version: 1, Root: `{"site":"a"}`})
+	g := newGuest(t, withAccess(1, "none", `{"site":"a"}`))
 	g.write("templates/a", `{{getvs "/self/*"}}`)
 	g.write("conf.d/a.toml", "[template]\nkeys=['/self','/site']\nsrc='a'\ndest='a'")
 	g.mustFail(g.once())
@@ -96,7 +96,7 @@ func TestAFailedReloadIsTriedAgain(t *testing.T) {
 			g.untilClaim("/self reload 1")
 			g.write("ready", "")
 			g.untilClaim("/self applied 1")
-			g.expectFiles("state/*")
+			g.expectFiles("state/*", "state/registered")
 		})
 	}
 }
@@ -143,17 +143,6 @@ func TestAnIntervalWithoutAnAnswerKeepsWhatAnotherRunHasWritten(t *testing.T) {
 	g.expectFile("out/a", "newer")
 }
 
-func TestAMissingPrefixOnlyCreatesAFileFromTheDefaults(t *testing.T) {
-	g := newGuest(t, selfAt(1, `{"x":"1"}`))
-	g.resourceAt("/overrides", "a", `{{getv "/port" "80"}}`)
-	g.must(g.once())
-	g.expectFile("out/a", "80")
-	g.must(g.once())
-	g.write("out/a", "8080")
-	g.mustFail(g.once())
-	g.expectFile("out/a", "8080")
-}
-
 func TestReloadsWithoutAStateFolder(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX, `reload_cmd = "echo >> reloads"`)
@@ -163,7 +152,7 @@ func TestReloadsWithoutAStateFolder(t *testing.T) {
 }
 
 func TestOnceWaitsUntilTheMachineIsRegistered(t *testing.T) {
-	g := newGuest(t, selfAt(1, "null"))
+	g := newGuest(t, withAccess(1, "none", `{}`))
 	g.resource("a", showX)
 	g.settings.Once, g.settings.RetryFor = true, time.Minute
 	g.start()

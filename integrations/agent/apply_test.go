@@ -31,7 +31,7 @@ func TestTwoHundredFilesWithOneCommandReloadOnce(t *testing.T) {
 	g.must(g.once())
 	g.expectFile("reloads", strings.Repeat("1", 200))
 	g.expectClaims("/self applied 1")
-	g.expectFiles("state/*")
+	g.expectFiles("state/*", "state/registered")
 }
 
 func TestAReloadSeesOneVersionOfAllPaths(t *testing.T) {
@@ -107,7 +107,7 @@ func TestAStopWaitsForAReloadThatDoesNotRestartTheAgent(t *testing.T) {
 	g.untilFile("reached", "")
 	stop()
 	g.expectFile("done", "")
-	g.expectFiles("state/*")
+	g.expectFiles("state/*", "state/registered")
 }
 
 func TestAFailureGetsOneMoreAttemptBeforeTheClaimUnlessItTimedOut(t *testing.T) {

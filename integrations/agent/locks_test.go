@@ -121,7 +121,7 @@ func TestAFailedInstallMakesNoReloadDue(t *testing.T) {
 	g.mustFail(g.once())
 	g.expectClaims("/self install 1")
 	g.expectFiles("reloads")
-	g.expectFiles("state/*")
+	g.expectFiles("state/*", "state/registered")
 }
 
 func TestTwoResourcesMayShareADestination(t *testing.T) {

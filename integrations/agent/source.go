@@ -76,12 +76,7 @@ func (s *source) accept(state client.State, err error) {
 	if s.problem != "" {
 		s.agent.log.Info("the metadata is readable again", "path", s.path, "version", state.Version)
 	}
-	isChange := !s.hasState || !reflect.DeepEqual(state.Value, s.state.Value)
-	// A node before 0.6.0 does not report the access. Keep the known one, so that its response does not end a lock-out.
-	if !isChange && state.Access == "" {
-		state.Access = s.state.Access
-	}
-	isChange = isChange || state.Access != s.state.Access
+	isChange := !s.hasState || state.Access != s.state.Access || !reflect.DeepEqual(state.Value, s.state.Value)
 	// A new cluster has lower versions.
 	s.hasVersionDropped = s.hasVersionDropped || state.Version < s.state.Version
 	if isChange || state.Version < s.changedAt {

@@ -112,9 +112,8 @@ func (t *target) plan() (*change, *failure) {
 	content, renderErr := contentOf(t.Resource, values, &t.lastRender, t.fileChecks)
 	c := &change{old: old, wanted: t.fileWith(content, old)}
 	denied := t.accessError()
-	maybeDenied := cmp.Or(denied, t.suspectedAccessError(values))
-	// A machine that may be unregistered can still get a file from the template's defaults, unless it is known to be locked out.
-	isUsable := renderErr == nil && (maybeDenied == nil || ((denied == nil || denied == errUnknown) && t.mayUseDefaults(values)))
+	// An unregistered machine can still get a file from the template's defaults, but a machine that is locked out cannot.
+	isUsable := renderErr == nil && (denied == nil || (denied == errUnknown && t.mayUseDefaults(values)))
 	switch {
 	case isUsable && denied == nil && c.wanted.equals(old):
 		t.agent.log.Debug("the file is up to date", "dest", t.Dest, "version", t.version())
@@ -122,8 +121,8 @@ func (t *target) plan() (*change, *failure) {
 		return nil, nil
 	case old != nil && !wasCurrent:
 		return nil, &failure{err: errStale}
-	case maybeDenied != nil && (old != nil || !isUsable):
-		return nil, &failure{client.Render, keepFileError{maybeDenied}}
+	case denied != nil && (old != nil || !isUsable):
+		return nil, &failure{client.Render, keepFileError{denied}}
 	case renderErr != nil:
 		return nil, &failure{client.Render, renderErr}
 	case t.replacements >= maxReplacements:

@@ -29,6 +29,8 @@ var (
 	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
 	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
 	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty|hidden)=`)
+	// Matches the releases before 0.10.0, the first of which report none.
+	unsupportedRelease = regexp.MustCompile(`^(0\.\d\.|$)`)
 )
 
 // hasQuery reports whether a path seems to have a query. Its "?" would be sent as a part of a name, so a read would find nothing,
@@ -260,9 +262,9 @@ func (m *Manage) attempt(ctx context.Context, node *node, r request) (Answer, er
 	return answer, nil
 }
 
-// admit checks, before a node's first request, that it is a manage port of the right cluster. At a metadata port everything
-// would look deleted, and a node of another cluster would apply a repeated write again. A credential without the scope
-// `metrics` can't see the cluster's id, so a 403 passes.
+// admit checks, before a node's first request, that it is a manage port of the right cluster and of a supported release. At a
+// metadata port everything would look deleted, and a node of another cluster would apply a repeated write again. A credential
+// without the scope `metrics` can't see the node's status, so a 403 passes.
 func (m *Manage) admit(ctx context.Context, node *node, maxPause time.Duration) error {
 	if node.isAdmitted.Load() {
 		return nil
@@ -271,13 +273,17 @@ func (m *Manage) admit(ctx context.Context, node *node, maxPause time.Duration) 
 	if err != nil {
 		return err
 	}
-	var status struct{ Ok struct{ Cluster string } }
+	var status struct {
+		Ok struct{ Cluster, Release string }
+	}
 	switch {
 	case reply.status == http.StatusForbidden:
 	case reply.status != http.StatusOK && reply.status != http.StatusNotFound:
 		return refusalOf(reply)
 	case reply.status == http.StatusNotFound || json.Unmarshal(reply.body, &status) != nil:
 		return wrongNode(fmt.Sprintf("%s is not a manage port; by default that is port 9611", node.Host))
+	case unsupportedRelease.MatchString(status.Ok.Release):
+		return wrongNode(fmt.Sprintf("%s: %v", node.Host, errTooOld))
 	case status.Ok.Cluster == "":
 		return errors.New("the node has not joined a cluster yet")
 	default:

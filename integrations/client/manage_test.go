@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"metad/integrations/internal/fakenode"
 )
 
 // hangUp is a status of a scripted node: it closes the connection without an answer.
@@ -31,7 +33,7 @@ type scriptedNodes struct {
 func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/cluster/status" {
-			fmt.Fprintf(w, `{"Ok": {"cluster": %q}}`, cluster)
+			fmt.Fprintf(w, `{"Ok": {"cluster": %q, "release": "0.10.0"}}`, cluster)
 			return
 		}
 		if r.URL.Path == "/current" {
@@ -204,10 +206,16 @@ func TestARefusalOfABatchCanLeaveOutItsPosition(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutDetailsNamesATakenAddress(t *testing.T) {
-	body := fmt.Sprintf(`{"message": %q}`, `10.0.0.5 belongs to the host "a"; release it first, or take it over ("takeOver": true, or take_over=true)`)
-	details := refusalOf(response{status: http.StatusConflict, body: []byte(body)}).Details
-	if details.Remedy != "takeOver" || details.Cause != `10.0.0.5 belongs to the host "a"` {
-		t.Errorf("%+v", details)
+func TestANodeThatIsTooOldGetsNoWrite(t *testing.T) {
+	for _, release := range []string{"", "0.9.0"} {
+		node := fakenode.Start(t, answering(200, fmt.Sprintf(`{"Ok": {"cluster": "one", "release": %q}}`, release)))
+		m, err := NewManage(ManageOptions{Options: Options{Nodes: []string{node.URL}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = m.Write(t.Context(), Write{Method: http.MethodDelete, Path: "/v1/data/a"})
+		if err == nil || !strings.Contains(err.Error(), errTooOld.Error()) || len(node.Requests()) != 1 {
+			t.Errorf("%q: got %v after the requests %v", release, err, node.Requests())
+		}
 	}
 }

@@ -101,10 +101,15 @@ func TestNewAddressesGetWatches(t *testing.T) {
 
 func TestLeavesAnAddressThatHangs(t *testing.T) {
 	hung := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	good := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	metadata := fakenode.Start(t, at(1, "a"))
+	good := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/self" {
+			metadata.ServeHTTP(w, r)
+			return
+		}
 		w.Header().Set("X-Metad-Version", "1")
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"Ok": {"cluster": "c"}}`)
+		fmt.Fprint(w, `{"Ok": {"cluster": "c", "release": "0.10.0"}}`)
 	})
 	port, _ := serveAt(t, (*httptest.Server).Start, hung, good)
 	name := &fakeName{}

@@ -17,7 +17,7 @@ func enveloping(version int, base, fields string) fakenode.State {
 		if query := r.URL.Query(); query.Get("patch") == "true" && query.Get("base") == base {
 			rest = fields
 		}
-		fmt.Fprintf(w, `{"version":%d,"stale":false,"cursor":"c%d",%s}`, version, version, rest)
+		fmt.Fprintf(w, `{"version":%d,"stale":false,"access":"own","cursor":"c%d",%s}`, version, version, rest)
 	}}
 }
 

@@ -5,16 +5,11 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
-	"strings"
 	"time"
 )
 
 // ErrUnknownOutcome marks the failure of a write that the cluster may have applied.
 var ErrUnknownOutcome = errors.New("the write may have been applied")
-
-// Nodes up to 0.4.0 send no details, so the client recognizes this advice by its text. Don't update the text: newer nodes send
-// details.
-const olderTakeOverAdvice = `; release it first, or take it over ("takeOver": true, or take_over=true)`
 
 var itemPrefix = regexp.MustCompile(`^(if|do)\[\d+\]: `)
 
@@ -22,8 +17,7 @@ var itemPrefix = regexp.MustCompile(`^(if|do)\[\d+\]: `)
 type Refusal struct {
 	Status  int `json:"-"`
 	Message string
-	// Details is empty if the node sends none. For a node up to 0.4.0, the client derives it from the message, but only for
-	// the remedy takeOver.
+	// Details is empty if the node sends none.
 	Details struct {
 		// Cause is the message without its advice.
 		Cause  string
@@ -53,9 +47,6 @@ func refusalOf(r response) *Refusal {
 	refusal := &Refusal{Status: r.status, retryAfter: r.retryAfter()}
 	if json.Unmarshal(r.body, refusal) != nil || refusal.Message == "" {
 		refusal.Message = r.refusal().Error()
-	}
-	if cause, isTaken := strings.CutSuffix(refusal.Message, olderTakeOverAdvice); isTaken && refusal.Details.Cause == "" {
-		refusal.Details.Cause, refusal.Details.Remedy = cause, "takeOver"
 	}
 	switch r.status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,

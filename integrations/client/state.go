@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 )
 
@@ -18,8 +17,7 @@ type State struct {
 	// Value is a string or a Tree. It is nil if the path is missing, or hidden from this client.
 	Value any
 	// Stale is set if no current node has responded. The state may then miss writes.
-	Stale bool
-	// Access is empty if the node does not send it. Nodes before release 0.6.0 never do.
+	Stale  bool
 	Access Access
 }
 
@@ -41,6 +39,8 @@ const (
 // state.
 var errHandover = errors.New("this machine's address was reassigned while the request was open")
 
+var errTooOld = errors.New("the node runs a release before 0.10.0, which this program does not support; upgrade the cluster to 0.10.0 or later first")
+
 // Every node would tell this guest to wait for its registration, so the client tries no other node.
 var errUnregistered = errors.New("this machine is not registered yet")
 
@@ -60,12 +60,11 @@ func (r response) state(base snapshot) (snapshot, error) {
 	hasVersion := r.header.Get("X-Metad-Version") != ""
 	switch {
 	case hasVersion && r.header.Get("X-Metad-Envelope") == "":
-		state, err := r.plainState(isJSON)
-		return snapshot{State: state}, err
+		return snapshot{}, errTooOld
 	case isJSON:
 		return r.envelopedState(base)
 	}
-	return snapshot{}, fmt.Errorf("the response has status %d but no version; a proxy generated the response, or removed the headers of an older node", r.status)
+	return snapshot{}, fmt.Errorf("the response has status %d but no version; a proxy probably generated the response", r.status)
 }
 
 // envelopedState reads an envelope: a JSON body with the version beside the value, for proxies that drop response headers.
@@ -99,26 +98,12 @@ func (r response) envelopedState(base snapshot) (snapshot, error) {
 		state.Access = envelope.Access
 	case "changed":
 		return snapshot{}, errHandover
+	case "":
+		return snapshot{}, errTooOld
+	default:
+		return snapshot{}, fmt.Errorf("the node reports the unknown access %q; upgrade this program to the node's release", envelope.Access)
 	}
 	return snapshot{state, envelope.Cursor}, nil
-}
-
-// plainState reads the response of a node that knows no envelope.
-func (r response) plainState(isJSON bool) (State, error) {
-	version, err := strconv.ParseUint(r.header.Get("X-Metad-Version"), 10, 64)
-	if err != nil {
-		return State{}, errors.New("the response has a version that is not a number")
-	}
-	state := State{Version: version, Stale: r.header.Get("X-Metad-Stale") != ""}
-	switch {
-	case r.status == http.StatusNotFound:
-	case !isJSON:
-		// A node sends a boot file unencoded, whatever the Accept header says.
-		state.Value = string(r.body)
-	case json.Unmarshal(r.body, &state.Value) != nil || !isValue(state.Value):
-		return State{}, errNoValue
-	}
-	return state, nil
 }
 
 var errNoValue = errors.New("the response has a value that is neither a string nor nested objects of strings")

@@ -49,6 +49,7 @@ func watchOf(t *testing.T, nodes ...*fakenode.Node) *Watch {
 
 func expectNext(t *testing.T, w *Watch, want State) {
 	t.Helper()
+	want.Access = AccessOwn
 	if got, err := w.Next(t.Context(), Claim{}, time.Hour); err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, %v; want %+v", got, err, want)
 	}
@@ -62,7 +63,7 @@ func expectError(t *testing.T, w *Watch, part string) {
 }
 
 func TestFollowsEachKindOfNode(t *testing.T) {
-	for name, state := range map[string]fakenode.State{"direct": {}, "0.4.0": {NoEnvelope: true}, "neutron": {Neutron: true}} {
+	for name, state := range map[string]fakenode.State{"direct": {}, "neutron": {Neutron: true}} {
 		t.Run(name, func(t *testing.T) {
 			// This value looks like an envelope.
 			state.Version, state.Root = 1, `{"self":{"version":"9","value":"a\nb"}}`
@@ -83,16 +84,18 @@ func TestRefusesAnswersThatAreNoState(t *testing.T) {
 	const contentType, json = "Content-Type", "application/json"
 	elsewhere := fakenode.Start(t, at(1, "a"))
 	for part, state := range map[string]fakenode.State{
-		"404 but no version": answering(404, "<html>"),
-		"200 but no version": {Version: 1, Root: `{"self":"a"}`, NoEnvelope: true, Neutron: true},
-		"404, but the body":  answering(404, `{"message":"not found"}`, contentType, json),
-		"200, but the body":  answering(200, `{"version":1,"stale":false,"value":null}`, contentType, json),
-		"objects of strings": answering(200, `{"version":1,"stale":false,"value":{"a":1}}`, contentType, json),
-		"not a number":       answering(200, `"a"`, "X-Metad-Version", "-1"),
-		`503: "a\nb"`:        answering(503, "a\nb\n"),
-		"302":                answering(302, "", "Location", elsewhere.URL+"/self"),
-		"larger than 64 MiB": answering(200, strings.Repeat(" ", maxAnswerBytes+1)),
-		"session token":      answering(401, ""),
+		"404 but no version":  answering(404, "<html>"),
+		"200 but no version":  answering(200, "a"),
+		"404, but the body":   answering(404, `{"message":"not found"}`, contentType, json),
+		"200, but the body":   answering(200, `{"version":1,"stale":false,"value":null}`, contentType, json),
+		"objects of strings":  answering(200, `{"version":1,"stale":false,"value":{"a":1}}`, contentType, json),
+		"before 0.10.0":       answering(200, `"a"`, "X-Metad-Version", "1"),
+		"upgrade the cluster": answering(404, `{"version":1,"stale":false,"value":null}`, contentType, json),
+		"unknown access":      answering(404, `{"version":1,"stale":false,"access":"new","value":null}`, contentType, json),
+		`503: "a\nb"`:         answering(503, "a\nb\n"),
+		"302":                 answering(302, "", "Location", elsewhere.URL+"/self"),
+		"larger than 64 MiB":  answering(200, strings.Repeat(" ", maxAnswerBytes+1)),
+		"session token":       answering(401, ""),
 	} {
 		t.Run(part, func(t *testing.T) { expectError(t, watchOf(t, fakenode.Start(t, state)), part) })
 	}

@@ -41,7 +41,7 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 		return err
 	}
 	if _, err = askService(ctx, options.Folders.Run, http.MethodPut, "/config", bytes.NewReader(text)); errors.Is(err, ErrNotRunning) {
-		fmt.Fprintln(out, "Restarting the gateway, because it is stopped, runs an older release, or runs with settings that differ from its configuration file.")
+		fmt.Fprintln(out, "Restarting the gateway, because it is stopped, or runs with settings that differ from its configuration file.")
 		err = systemctl("restart", gatewayUnit)
 	}
 	if err != nil {

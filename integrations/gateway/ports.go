@@ -118,7 +118,7 @@ func (p *ports) add(nic discovery.NIC, facts relay.Facts) error {
 	if err != nil {
 		return err
 	}
-	p.open[nic.Index] = &port{nic, wire, p.relay.OpenWithFacts(relayNIC(nic), facts, wire.Listeners...)}
+	p.open[nic.Index] = &port{nic, wire, p.relay.Open(relayNIC(nic), facts, wire.Listeners...)}
 	p.log.Info("serving", "tap", nic.Tap, "nic", nic.Name(), "vm", nic.VM)
 	return nil
 }

@@ -101,8 +101,7 @@ func (l *lifecycle) dryRun(ctx context.Context, w plannedWrite) error {
 		return err
 	}
 	switch {
-	// A node before 0.4.0 has no previews.
-	case status == http.StatusOK || status == http.StatusNotFound:
+	case status == http.StatusOK:
 		return nil
 	case status != http.StatusConflict && status != http.StatusInsufficientStorage:
 		return answer

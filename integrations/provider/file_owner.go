@@ -205,7 +205,7 @@ func addFiles(c change, files bootFiles, document object) {
 	}
 }
 
-// addMerge sends only a change, because a node of an older release refuses the member.
+// addMerge sends only a change, because the member needs the scope `admin`.
 func addMerge(c change, document object) {
 	present := c.before != nil && c.before.document["merge"] == true
 	if wanted, isSet := c.config["merge"].(bool); isSet && wanted != present {

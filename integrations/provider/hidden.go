@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -106,16 +105,12 @@ func isAncestor(upper, path string) bool {
 	return strings.HasPrefix(path, upper+"/")
 }
 
-// readHiddenPage returns nil from a node before 0.4.0, which does not have the route.
 func readHiddenPage(ctx context.Context, api *client.Manage, path, cursor string) (object, error) {
 	query := url.Values{}
 	if cursor != "" {
 		query.Set("cursor", cursor)
 	}
 	answer, err := api.Query(ctx, "/v1/hidden"+path, query)
-	if client.HasStatus(err, http.StatusNotFound) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

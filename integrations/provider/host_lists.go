@@ -21,8 +21,8 @@ var optionalLists = []optionalList{
 	{"profiles", "profile", "profiles", stringsOf},
 }
 
-// addTo adds the list to a host's document only if the list changes, because old nodes refuse the member: `macs` up to release
-// 0.5.0, and `profiles` up to 0.6.0.
+// addTo adds the list to a host's document only if the list changes, because the credential may not have the scope to write
+// the list.
 //
 // It refuses to remove an item that the plan has not shown. That happens when the attribute is new in the configuration: the
 // state then has no list, although the host may have items.

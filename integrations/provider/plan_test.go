@@ -140,7 +140,7 @@ func TestWhatARefusedPreviewMeans(t *testing.T) {
 		http.StatusRequestEntityTooLarge: {no, no, no},
 		http.StatusConflict:              {"", no, no},
 		http.StatusForbidden:             {"", "", "could not replace it"},
-		http.StatusNotFound:              {"", "", ""},
+		http.StatusNotFound:              {"", "", "could not replace it"},
 	} {
 		node := newCannedNode(t, object{"/v1/data/a": "1"})
 		saved := &instance{kind: dataKind, state: storedAt("/a"), config: dataAt("/b")}

@@ -106,7 +106,6 @@ func (f *Follower) consider(offer *relay.Assignment) {
 		}
 	case offer.Replaces != have.Cluster:
 		// A restored backup may give a segment back to its former tenant, or be missing the newest tenants.
-		// Keep the words "the cluster lacks", which older-nodes.ts parses.
 		if f.waiting = slices.Concat(onlyIn(have, offer, "the cluster lacks "), onlyIn(offer, have, "the cluster adds ")); f.waiting != nil {
 			offered := partsOf(offer)
 			for _, entry := range have.Networks {

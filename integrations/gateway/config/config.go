@@ -174,7 +174,6 @@ func (n Network) BridgeSpec() string {
 // operator's comments are kept, unless the old text is YAML that this simple edit can't handle.
 func (c *Config) TextWith(old []byte, list string, urls []string) ([]byte, error) {
 	var line []byte
-	// A gateway of release 0.6.0 refuses even an empty `prefer`.
 	if len(urls) > 0 {
 		line, _ = yaml.Marshal(map[string][]string{list: urls})
 	}

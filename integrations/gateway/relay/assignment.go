@@ -107,7 +107,7 @@ func (r *Relay) fetchAssignment(ctx context.Context, n *node) {
 	r.fetches.Go(func() {
 		r.awaitStart()
 		var err error
-		// Revision 0 is empty, and a node before 0.8.0 would refuse the query.
+		// Revision 0 is empty, so it needs no query.
 		if a.Revision > 0 {
 			a, err = r.queryAssignment(ctx, n)
 		}

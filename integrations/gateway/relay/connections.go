@@ -36,8 +36,8 @@ const (
 // All pools share the known addresses, because a pool may be created during an outage of DNS.
 var names lookup.Names
 
-// pool has the connections to one node: usually one with HTTP/2, or one for each open request if the node has only
-// HTTP/1.1. It does not use the pool of http.Transport, which repeats requests by its own rules.
+// pool has the HTTP/2 connections to one node, of which there is usually one. It does not use the pool of http.Transport, which
+// repeats requests by its own rules.
 type pool struct {
 	address    string
 	tlsConfig  *tls.Config
@@ -46,17 +46,14 @@ type pool struct {
 	mutex sync.Mutex
 	// The oldest first.
 	conns []*nodeConn
-	// The dial in progress, if other requests can wait for it and share its connection. Otherwise nil.
+	// The dial in progress, or nil. Other requests wait for it, and share its connection.
 	dialing *pendingDial
-	// Whether the last handshake has chosen HTTP/1.1.
-	usesHTTP1 bool
 }
 
 type nodeConn struct {
 	*http.ClientConn
-	socket  syscall.RawConn
-	isHTTP2 bool
-	usedAt  time.Time
+	socket syscall.RawConn
+	usedAt time.Time
 	// A retired connection gets no new requests, and is closed when its last request ends.
 	isRetired bool
 	// Counts responses that had begun to arrive when their request was cancelled. Go never returns their bytes to the
@@ -80,21 +77,18 @@ type pendingDial struct {
 
 // reserve returns a connection with capacity for one request, which the caller must then send. isNew tells whether the call had
 // to wait for a new connection. A handshake is charged to the rate limit `guestLimit`, unless that is nil.
-func (p *pool) reserve(ctx context.Context, r *request, l *limits, guestLimit *bucket) (conn *nodeConn, isNew bool, err error) {
+func (p *pool) reserve(ctx context.Context, l *limits, guestLimit *bucket) (conn *nodeConn, isNew bool, err error) {
 	for {
 		p.mutex.Lock()
-		if conn := p.reserveOpen(r, l); conn != nil {
+		if conn := p.reserveOpen(l); conn != nil {
 			p.mutex.Unlock()
 			return conn, isNew, nil
 		}
 		other := p.dialing
 		if other == nil {
-			own := &pendingDial{done: make(chan struct{})}
-			if !p.usesHTTP1 {
-				p.dialing = own
-			}
+			p.dialing = &pendingDial{done: make(chan struct{})}
 			p.mutex.Unlock()
-			conn, err := p.dialFor(ctx, r, own, l, guestLimit)
+			conn, err := p.dialFor(ctx, l, guestLimit)
 			return conn, true, err
 		}
 		p.mutex.Unlock()
@@ -109,16 +103,10 @@ func (p *pool) reserve(ctx context.Context, r *request, l *limits, guestLimit *b
 	}
 }
 
-// canCarry tells whether the request may reuse this connection. A node closes an idle HTTP/1.1 connection without notice, so only
-// a retryable request may use one.
-func (c *nodeConn) canCarry(r *request) bool {
-	return c.isHTTP2 || r.isRetryable
-}
-
-func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
+func (p *pool) reserveOpen(l *limits) *nodeConn {
 	for _, conn := range p.conns {
 		conn.isRetired = conn.isRetired || conn.lostResponses.Load() >= l.maxLostResponses
-		if !conn.isRetired && conn.canCarry(r) && conn.Err() == nil && conn.Reserve() == nil {
+		if !conn.isRetired && conn.Err() == nil && conn.Reserve() == nil {
 			conn.usedAt = time.Now()
 			return conn
 		}
@@ -128,7 +116,7 @@ func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
 
 // dialFor opens a connection, and reserves it for the request. If that fails, the requests that wait for the same dial get the
 // error too, unless the cause is that this request was cancelled.
-func (p *pool) dialFor(ctx context.Context, r *request, own *pendingDial, l *limits, guestLimit *bucket) (*nodeConn, error) {
+func (p *pool) dialFor(ctx context.Context, l *limits, guestLimit *bucket) (*nodeConn, error) {
 	conn, err := p.dial(ctx, l, l.dialTimeout)
 	if guestLimit != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 		guestLimit.charge(handshakeCost)
@@ -139,14 +127,10 @@ func (p *pool) dialFor(ctx context.Context, r *request, own *pendingDial, l *lim
 	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	if p.dialing == own {
-		p.dialing = nil
-	}
+	own := p.dialing
+	p.dialing = nil
 	if err == nil {
-		// A non-retryable request never reuses an HTTP/1.1 connection. Retire its connection, or each such request would add
-		// an idle one.
-		conn.isRetired = !conn.canCarry(r)
-		p.conns, p.usesHTTP1 = append(p.conns, conn), !conn.isHTTP2
+		p.conns = append(p.conns, conn)
 	} else if ctx.Err() == nil {
 		own.err = err
 	}
@@ -168,7 +152,7 @@ func (p *pool) connect(ctx context.Context, l *limits) error {
 	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.conns, p.usesHTTP1 = append(p.conns, conn), !conn.isHTTP2
+	p.conns = append(p.conns, conn)
 	return nil
 }
 
@@ -193,12 +177,11 @@ func (p *pool) dial(ctx context.Context, l *limits, timeout time.Duration) (*nod
 	}
 	p.handshakes.Add(1)
 	tlsConn := abruptConn{dialed}
-	chosen := tlsConn.ConnectionState().NegotiatedProtocol
-	if chosen != protocol && chosen != oldProtocol {
+	if tlsConn.ConnectionState().NegotiatedProtocol != protocol {
 		tlsConn.Close()
 		return nil, errNoGateways
 	}
-	// The transport gets the finished TLS connection as if it were plain TCP, because it does not know our ALPN names.
+	// The transport gets the finished TLS connection as if it were plain TCP, because it does not know our ALPN name.
 	transport := &http.Transport{
 		DialContext:            func(context.Context, string, string) (net.Conn, error) { return tlsConn, nil },
 		Protocols:              new(http.Protocols),
@@ -209,14 +192,13 @@ func (p *pool) dial(ctx context.Context, l *limits, timeout time.Duration) (*nod
 			SendPingTimeout: l.pingTimeout, PingTimeout: l.pingTimeout, WriteByteTimeout: 2 * l.pingTimeout,
 		},
 	}
-	transport.Protocols.SetUnencryptedHTTP2(chosen == protocol)
-	transport.Protocols.SetHTTP1(chosen == oldProtocol)
+	transport.Protocols.SetUnencryptedHTTP2(true)
 	opened, err := transport.NewClientConn(context.Background(), "http", p.address)
 	if err != nil {
 		tlsConn.Close()
 		return nil, err
 	}
-	conn := &nodeConn{ClientConn: opened, isHTTP2: chosen == protocol, usedAt: time.Now()}
+	conn := &nodeConn{ClientConn: opened, usedAt: time.Now()}
 	conn.socket, _ = tlsConn.NetConn().(syscall.Conn).SyscallConn()
 	conn.trace.GotFirstResponseByte = func() { conn.lostResponses.Add(1) }
 	return conn, nil

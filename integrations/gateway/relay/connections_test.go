@@ -17,17 +17,15 @@ import (
 )
 
 func TestRequestsThatArriveTogetherShareOneHandshake(t *testing.T) {
-	for spoken, handshakes := range map[string]int64{protocol: 1, oldProtocol: 50} {
-		n := startNode(t, "a", spoken)
-		n.onGuest(hang)
-		r := newRelay(t, n)
-		g := openGuest(t, r, web)
-		for range 50 {
-			g.send(get(longPoll))
-		}
-		n.untilOpen(t, 50)
-		equal(t, r.metrics.handshakes.Load(), handshakes)
+	n := startNode(t, "a", protocol)
+	n.onGuest(hang)
+	r := newRelay(t, n)
+	g := openGuest(t, r, web)
+	for range 50 {
+		g.send(get(longPoll))
 	}
+	n.untilOpen(t, 50)
+	equal(t, r.metrics.handshakes.Load(), 1)
 }
 
 func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
@@ -52,12 +50,6 @@ func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
 		return len(r.configured[0].conns) == 1
 	})
 	n.untilOpen(t, room)
-}
-
-func TestAnOldNodeDrainsByClosingTheConnection(t *testing.T) {
-	n := startNode(t, "a", oldProtocol)
-	n.onProbe(plain(200, `{"name":"hv1","current":true}`, "Connection", "close"))
-	equal(t, newRelay(t, n).Check(t.Context())[0].State, "draining")
 }
 
 // rawNode completes handshakes. It hands over each connection at its first request, and sends nothing by itself.
@@ -278,15 +270,6 @@ func TestAStatusThatBreaksOffIsNoSignOfAnOldRelease(t *testing.T) {
 		reset(w, r)
 	})
 	equal(t, newRelay(t, n).Check(t.Context())[0], NodeState{n.URL, "down", errReset.Error()})
-}
-
-func TestAPostLeavesNoConnectionToAnOldNodeBehind(t *testing.T) {
-	r := newRelay(t, startNode(t, "a", oldProtocol))
-	openGuest(t, r, web).send(report).expect(200, "a")
-	until(t, "no connection", func() bool {
-		r.configured[0].closeIdle(never * 2)
-		return len(r.configured[0].conns) == 0
-	})
 }
 
 func TestTheLogGetsANewReasonOfADownNode(t *testing.T) {

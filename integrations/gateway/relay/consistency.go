@@ -9,7 +9,7 @@ import (
 )
 
 // This file chooses among the responses of several nodes, to give guests monotonic reads; see docs/consistency.md. It checks
-// each response after it has arrived, which adds no load to a healthy cluster and works with nodes of every release.
+// each response after it has arrived, which adds no load to a healthy cluster.
 
 // grade rates how suitable a response is for the guest. Higher is better.
 type grade int
@@ -53,9 +53,6 @@ func gradeVersion(resp *response, r *request, before, now highWaterMark) grade {
 	isBelowMark := resp.version() < mark.version
 	isBelowRequested := resp.version() < r.requested.newest
 
-	// A node before 0.8.0 responds to a long poll even if it has not reached the requested version. Only a read barrier can
-	// show that the cluster does not have that version either.
-	isLaggingPoll := r.isLongPoll && isBelowRequested && !r.hasBarrier
 	// Outdated data may belong to the NIC's previous host, and so to another tenant.
 	mayBeOutdated := isBelowMark || resp.isMarkedStale()
 	mayExposePreviousHost := mayBeOutdated && now.predatesHostChange(resp)
@@ -63,7 +60,7 @@ func gradeVersion(resp *response, r *request, before, now highWaterMark) grade {
 	refusesOlderData := isBelowRequested || r.header.Get(staleHeader) == "refuse"
 
 	switch {
-	case isLaggingPoll, mayExposePreviousHost:
+	case mayExposePreviousHost:
 		return forbidden
 	case isBelowMark && refusesOlderData:
 		return forbidden
@@ -155,7 +152,6 @@ func (c *choice) mayImproveAt(state *nodeState) bool {
 // because an invited learner reported a false version. Only a trusted node's response can reset the mark.
 func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
 	strict := r.withParameter("consistency=linearizable").within(p.relay.limits.fallbackTimeout)
-	strict.hasBarrier = true
 	slices.SortStableFunc(c.lagging, func(a, b *response) int { return compareAge(b, a) })
 	for _, old := range c.lagging {
 		hasGoodResponse := c.best != nil && c.best.grade == good
@@ -173,7 +169,7 @@ func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
 			c.problems = append(c.problems, failure{old.node.url, err.Error()})
 			continue
 		}
-		// A node before 0.8.0 may reject an unregistered guest before it runs the read barrier, so that rejection proves nothing.
+		// A node tells an unregistered guest to wait before it runs the read barrier, so that response proves nothing.
 		mayHaveSkippedBarrier := resp.StatusCode >= http.StatusBadRequest && resp.host() == ""
 		isNewestInCluster := state.isTrusted && resp.isLagging() && !mayHaveSkippedBarrier
 		if isNewestInCluster {
@@ -190,10 +186,6 @@ func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
 func (p *Port) prepare(resp *response, r *request) error {
 	if resp.showsState(r) {
 		p.marks.raise(resp)
-	} else if resp.StatusCode >= http.StatusBadRequest && r.header[versionHeader] == nil {
-		// A node before 0.8.0 puts its own version into an error response, so restore the guest's version. The exception is the
-		// Node.js client, which sends the version header, and needs the node's version to detect a new cluster.
-		r.requested.keepIn(resp.Header)
 	}
 	if resp.grade == belowMark {
 		p.relay.metrics.belowMark.Add(1)

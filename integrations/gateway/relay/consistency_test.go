@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// at answers with its version, as a node of any release does.
+// at responds with its version.
 func at(version int, headers ...string) http.HandlerFunc {
 	return confirmed(200, fmt.Sprintf("v%d.", version), append(headers, versionHeader, fmt.Sprint(version))...)
 }
@@ -165,14 +165,12 @@ func TestARestoreThatIsTakenBackLocksNoGuestOut(t *testing.T) {
 	g.send(get("/")).expect(503, unavailable)
 }
 
-func TestALongPollKeepsItsVersionWithNodesOfAnEarlierRelease(t *testing.T) {
+func TestALongPollKeepsItsVersionWhenNoNodeResponds(t *testing.T) {
 	for _, sent := range []string{get("/?wait=true&prev_version=12"), get("/?wait=true&pre_version=12"), get("/?wait=true", `If-None-Match: "12.json"`)} {
 		a, b, g := guestAt8(t)
 		b.crash()
 		// The cluster has no such version.
 		g.send(sent).expectMark("v8.", "")
-		a.onGuest(withBarrier(at(8), failedBarrier))
-		equal(t, g.send(sent).expect(503, "no quorum").Header.Get(versionHeader), "12")
 		a.crash()
 		equal(t, g.send(sent).expect(503, unavailable).Header.Get(versionHeader), "12")
 	}

@@ -8,7 +8,7 @@ import (
 
 // This file measures each node's delay: the barrier time that the node reports, plus the gateway's round trip to it.
 
-// A steady round-trip time is measured once in this many probe intervals. A node with many gateways requests an extra pause, so
+// A steady round-trip time is measured once in this many intervals. A node with many gateways requests an extra pause, so
 // up to 1,000 gateways together send it about 50 of these requests per second.
 const steadyRoundTripIntervals = 4
 
@@ -17,7 +17,7 @@ const steadyRoundTripIntervals = 4
 func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 	var previous time.Duration
 	isSteady, seenRequests := false, int64(0)
-	for wait := r.limits.probeInterval; ; {
+	for wait := r.limits.roundTripInterval; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -27,7 +27,7 @@ func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 		r.mutex.Lock()
 		status, isSlow := n.lastProbe.status, n.slowness.isSlow
 		r.mutex.Unlock()
-		if wait = r.limits.probeInterval; status == nil || status.BarrierMs == nil || n.state.Load().health < stale {
+		if wait = r.limits.roundTripInterval; status == nil || n.state.Load().health < stale {
 			continue
 		}
 		// An idle gateway sends no requests, to keep load off the nodes, unless it has to detect that a slow node has recovered.
@@ -53,9 +53,9 @@ func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 	}
 }
 
-// delay returns 0 if the delay is unknown, as for a node before 0.9.0. The caller must hold Relay.mutex.
+// delay returns 0 if the delay is unknown. The caller must hold Relay.mutex.
 func (n *node) delay() time.Duration {
-	if status := n.lastProbe.status; status != nil && status.BarrierMs != nil && n.roundTrip > 0 {
+	if status := n.lastProbe.status; status != nil && n.roundTrip > 0 {
 		return time.Duration(*status.BarrierMs)*time.Millisecond + n.roundTrip
 	}
 	return 0

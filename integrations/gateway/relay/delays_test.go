@@ -24,7 +24,7 @@ func measuredNodes(t *testing.T) (a, b *fakeNode, g guest) {
 		now = now.Add(time.Second)
 		return now
 	}
-	r.configured[0].isPreferred = true
+	r.configured[0].isPreferred, r.limits.roundTripInterval = true, r.limits.probeInterval
 	a.onProbe(withBarrierTime(usualBarrier))
 	b.onProbe(withBarrierTime(usualBarrier))
 	run(t, r)
@@ -74,8 +74,8 @@ func TestTheRoundTripIsPartOfTheDelay(t *testing.T) {
 func TestAnIdleGatewayStopsMeasuringRoundTrips(t *testing.T) {
 	n := startNode(t, "a", protocol)
 	h, r := giveHeart(n), newRelay(t, n)
+	r.limits.roundTripInterval = r.limits.probeInterval
 	run(t, r)
-	h.lines <- `{"name":"hv1","current":true,"barrierMs":1}`
 	var probes int64
 	until(t, "the end of the probes", func() bool {
 		probes = h.probes.Load()
@@ -84,14 +84,6 @@ func TestAnIdleGatewayStopsMeasuringRoundTrips(t *testing.T) {
 	})
 	openGuest(t, r, web).send(get("/")).expect(200, "a")
 	until(t, "another probe", func() bool { return h.probes.Load() > probes })
-}
-
-func TestANodeWithoutABarrierTimeDoesNotLookFast(t *testing.T) {
-	a, b, g := measuredNodes(t)
-	a.onProbe(withBarrierTime(slowBarrier))
-	g.untilSlow(true)
-	b.onProbe(status(true))
-	g.untilSlow(false)
 }
 
 func TestOnlyLongPollsThatCanContinueLeaveASlowNode(t *testing.T) {

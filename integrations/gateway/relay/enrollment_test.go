@@ -111,7 +111,7 @@ type sentInventory struct {
 // askForInventory makes the node ask until it has an answer with the id.
 func askForInventory(t *testing.T, n *fakeNode, id string) (sent sentInventory) {
 	t.Helper()
-	n.onProbe(plain(200, fmt.Sprintf(`{"name":"hv1","current":true,"wantsInventory":%q}`, id)))
+	n.onProbe(plain(200, fmt.Sprintf(`{"name":"hv1","barrierMs":0,"current":true,"wantsInventory":%q}`, id)))
 	until(t, "the inventory "+id, func() bool {
 		return slices.ContainsFunc(n.requests(), func(r seenRequest) bool {
 			sent = sentInventory{}

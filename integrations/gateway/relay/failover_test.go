@@ -3,6 +3,7 @@ package relay
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -40,7 +41,6 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 		"crashes in the body":  {breaksOff, "b", unavailable, unavailable},
 		"does not confirm":     {plain(200, "the hypervisor's data"), "b", unavailable, unavailable},
 		"confirms another NIC": {plain(200, "other", nicHeader, web.MAC+"@red"), "b", unavailable, unavailable},
-		"switches protocols":   {confirmed(101, ""), "b", unavailable, unavailable},
 		"unavailable":          {confirmed(503, "busy"), "b", "b", "busy"},
 		"stale":                {staleData, "b", "old", "old"},
 		"unregistered":         {confirmed(503, "early", "X-Metad-Unregistered", "true"), "early", "early", "early"},
@@ -48,11 +48,8 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 		"limits the guest":     {confirmed(429, "slow"), "slow", "slow", "slow"},
 		"unknown outcome":      {confirmed(504, "perhaps"), "perhaps", "perhaps", "perhaps"},
 	} {
-		inBothProtocols(t, name, func(t *testing.T, spoken string) {
-			if name == "switches protocols" && spoken == protocol {
-				return // HTTP/2 has no such status.
-			}
-			a, b := startNode(t, "a", spoken), startNode(t, "b", spoken)
+		t.Run(name, func(t *testing.T) {
+			a, b := startNode(t, "a", protocol), startNode(t, "b", protocol)
 			r := newRelay(t, a, b)
 			r.Check(t.Context())
 			if a.onGuest(c.first); c.first == nil {
@@ -75,7 +72,7 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 func TestProbesKeepRequestsFromAnUnfitNode(t *testing.T) {
 	for state, probe := range map[string]http.HandlerFunc{
 		"down": reset, "refusing": unknownKey, "stale": status(false),
-		"draining": plain(200, `{"name":"hv1","current":false}`, drainingHeader, "1"),
+		"draining": plain(200, `{"name":"hv1","barrierMs":0,"current":false}`, drainingHeader, "1"),
 	} {
 		t.Run(state, func(t *testing.T) {
 			a, _, r := twoNodes(t)
@@ -91,9 +88,9 @@ func TestProbesKeepRequestsFromAnUnfitNode(t *testing.T) {
 	}
 }
 
-func TestANodeOfAnEarlierReleaseGetsNoRequest(t *testing.T) {
+func TestANodeWithoutTheProtocolGetsNoRequest(t *testing.T) {
 	// One refuses the protocol, and one ignores it.
-	nodes := []*fakeNode{startNode(t, "a", "http/1.1"), startNode(t, "b")}
+	nodes := []*fakeNode{startNode(t, "a", "metad-gateway/1"), startNode(t, "b")}
 	r := newRelay(t, nodes...)
 	g := openGuest(t, r, web)
 	equal(t, g.send(get("/")).expect(503, unavailable).Header.Get("Retry-After"), "1")
@@ -101,6 +98,28 @@ func TestANodeOfAnEarlierReleaseGetsNoRequest(t *testing.T) {
 		equal(t, state, NodeState{nodes[i].URL, "refusing", errNoGateways.Error()})
 		equal(t, len(nodes[i].requests()), 0)
 	}
+}
+
+func TestANodeThatIsTooOldGetsNoRequestUntilItsUpgrade(t *testing.T) {
+	var log strings.Builder
+	n := startNode(t, "a", protocol)
+	r := newRelay(t, n)
+	r.log = slog.New(slog.NewTextHandler(&log, nil))
+	n.onProbe(plain(200, `{"name":"hv1","current":true,"heartbeats":true}`))
+	equal(t, r.Check(t.Context())[0], NodeState{n.URL, "unused", errTooOld.Error()})
+	contains(t, log.String(), upgradeAdvice)
+	contains(t, r.Warnings()[0], upgradeAdvice)
+
+	// A failed probe does not show that the node was upgraded.
+	n.onProbe(reset)
+	r.Check(t.Context())
+	g := openGuest(t, r, web)
+	g.send(get("/")).expect(503, unavailable)
+	equal(t, len(n.requests()), 0)
+
+	n.onProbe(status(true))
+	equal(t, r.Check(t.Context())[0].State, "current")
+	g.send(get("/")).expect(200, "a")
 }
 
 func TestTheBestResponseIsRelayedIfNoneIsGood(t *testing.T) {
@@ -260,16 +279,6 @@ func TestALargeBodyThatBreaksOffIsNotPassedAsWhole(t *testing.T) {
 	equal(t, err, io.ErrUnexpectedEOF)
 }
 
-func TestAnIdleConnectionThatAnOldNodeHasClosedFailsNoRequest(t *testing.T) {
-	n := startNode(t, "a", oldProtocol)
-	g := openGuest(t, newRelay(t, n), web)
-	for _, sent := range []string{get("/"), get("/"), report, get("/?wait=true")} {
-		g.send(sent).expect(200, "a")
-		n.CloseClientConnections()
-	}
-	equal(t, len(n.requests()), 4)
-}
-
 func TestAGuestsFailuresDoNotMarkANode(t *testing.T) {
 	a, _, r := twoNodes(t)
 	r.Check(t.Context())
@@ -293,7 +302,7 @@ func TestANodeGetsItsRestUntilAGuestReads(t *testing.T) {
 	probes := make(chan bool, 100)
 	n.onProbe(func(w http.ResponseWriter, r *http.Request) {
 		probes <- true
-		plain(200, `{"name":"hv1","current":true,"restMs":60000}`)(w, r)
+		plain(200, `{"name":"hv1","barrierMs":0,"current":true,"restMs":60000}`)(w, r)
 	})
 	run(t, r)
 	<-probes

@@ -29,6 +29,8 @@ func (r *Relay) findings() (found findings) {
 		state := n.state.Load()
 		hasLasted := time.Since(state.since) >= r.limits.downGrace
 		switch {
+		case n.isTooOld:
+			found.warnings = append(found.warnings, "guests cannot use "+n.url+", because "+errTooOld.Error())
 		case state.health == refusing && hasLasted && slices.ContainsFunc(r.nodes(), (*node).isTrustedAndCurrent):
 			found.warnings = append(found.warnings, n.url+" refuses this gateway although other nodes accept it, which can happen after a restore: "+n.lastProbe.problem)
 		case n.isPreferred && state.health == down && hasLasted && n.identity.Cluster == "":

@@ -19,7 +19,7 @@ type highWaterMark struct {
 	// The version of the latest response. It is lower than `version` after the gateway has fallen back to older data.
 	latest uint64
 	// `host` is the NIC's host, or "", as of the version hostSeenAt. The NIC has belonged to that host since the version
-	// hostSince. Nodes before 0.8.0 do not report hostSince, so it may be too low.
+	// hostSince. A node does not report when a NIC lost its host, so hostSince may be too low.
 	host                  string
 	hostSeenAt, hostSince uint64
 }

@@ -61,7 +61,6 @@ func startNode(t testing.TB, name string, protocols ...string) *fakeNode {
 	certified.Close()
 	n.TLS.Certificates = certified.TLS.Certificates
 	n.Config.Protocols = new(http.Protocols)
-	n.Config.Protocols.SetHTTP1(true)
 	n.Config.Protocols.SetUnencryptedHTTP2(true)
 	n.Listener = plainListener{tls.NewListener(n.Listener, n.TLS)}
 	n.Start()
@@ -122,7 +121,7 @@ func status(isCurrent bool) http.HandlerFunc {
 		if r.Header.Get(nicHeader) == web.String() {
 			host = `"web-3"`
 		}
-		fmt.Fprintf(w, `{"name":"hv1","networks":["lan"],"current":%t,"host":%s}`, isCurrent, host)
+		fmt.Fprintf(w, `{"name":"hv1","networks":["lan"],"barrierMs":0,"current":%t,"host":%s}`, isCurrent, host)
 	}
 }
 
@@ -196,7 +195,7 @@ func newRelay(t testing.TB, nodes ...*fakeNode) *Relay {
 	l := &r.limits
 	l.requestTimeout, l.writeTimeout, l.dialTimeout, l.responseTimeout, l.probeTimeout = never, never, never, never, never
 	l.bootTimeout, l.noCloudTimeout, l.slowProbeTimeout, l.pingTimeout = never, 2*never, never, never
-	l.downGrace, l.clusterGrace, l.trialInterval = never, never, 2*never
+	l.downGrace, l.clusterGrace, l.trialInterval, l.roundTripInterval = never, never, 2*never, 2*never
 	l.probeInterval, l.fallbackTimeout, l.ackInterval = 5*time.Millisecond, never, 3*never
 	return r
 }
@@ -314,11 +313,5 @@ func contains(t testing.TB, text, part string) {
 	t.Helper()
 	if !strings.Contains(text, part) {
 		t.Errorf("%q is missing in %q", part, text)
-	}
-}
-
-func inBothProtocols(t *testing.T, name string, test func(t *testing.T, spoken string)) {
-	for _, spoken := range []string{protocol, oldProtocol} {
-		t.Run(name+" in "+spoken, func(t *testing.T) { test(t, spoken) })
 	}
 }

@@ -69,7 +69,7 @@ func (r *Relay) readHeartbeats(ctx context.Context, n *node, beats chan<- probeR
 		}
 		if version := parseVersion(lines.Text()); last.Name != "" && (version > 0 || lines.Text() == "0") {
 			last.Version = version
-		} else if last, err = parseStatus(lines.Bytes()); err == nil {
+		} else if last, err = parseStatus(lines.Bytes()); err == nil && last.BarrierMs != nil {
 			r.sendWanted(ctx, n, last)
 		} else {
 			return

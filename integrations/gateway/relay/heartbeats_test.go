@@ -10,7 +10,10 @@ import (
 	"time"
 )
 
-const offer = `{"name":"hv1","current":true,"heartbeats":true}`
+// The gateway uses the versions only of a node that it trusts.
+const trustedNode = `"node":{"cluster":"one","id":1,"role":"voter"},"members":[{"id":1}]`
+
+const offer = `{"name":"hv1","barrierMs":0,"current":true,"heartbeats":true,` + trustedNode + `}`
 
 // heart makes a node send the lines that the test writes. An empty one ends the stream.
 type heart struct {
@@ -48,14 +51,14 @@ func TestHeartbeatsReplaceProbes(t *testing.T) {
 	n := startNode(t, "a", protocol)
 	h, r := giveHeart(n), newRelay(t, n)
 	run(t, r)
-	h.lines <- `{"name":"hv1","current":false}`
+	h.lines <- `{"name":"hv1","barrierMs":0,"current":false,` + trustedNode + `}`
 	h.lines <- "7"
 	until(t, "the version", func() bool { return r.configured[0].state.Load().version == 7 })
 	untilStates(t, r, "stale")
 
 	r.SetCondition(Condition{Release: "new"})
 	equal(t, <-h.acks, r.report.Load().digest)
-	h.lines <- `{"name":"hv1","current":true,"wantsVms":true}`
+	h.lines <- `{"name":"hv1","barrierMs":0,"current":true,"wantsVms":true}`
 	until(t, "the report", func() bool { return len(n.requests()) == 1 })
 	contains(t, n.requests()[0].body, `"release":"new"`)
 	untilStates(t, r, "current")
@@ -88,13 +91,6 @@ func TestHeartbeatsLeaveARetiredConnection(t *testing.T) {
 	r.configured[0].retireAll()
 	h.lines <- "7"
 	until(t, "only a new connection", func() bool { return h.probes.Load() == 2 && r.configured[0].closeIdle(never) == 1 })
-}
-
-func TestOverHTTP1TheProbesGoOn(t *testing.T) {
-	n := startNode(t, "a", oldProtocol)
-	h := giveHeart(n)
-	run(t, newRelay(t, n))
-	until(t, "probes", func() bool { return h.probes.Load() > 3 })
 }
 
 func TestANodeWithoutHeartbeatsIsLeftOnlyOnceItSendsNothing(t *testing.T) {

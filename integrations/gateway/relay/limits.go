@@ -23,6 +23,8 @@ type limits struct {
 	// How long a node may be silent in a long poll or a stream. This must exceed the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
+	// The time between two measurements of a round-trip time that is not steady; see delays.go.
+	roundTripInterval time.Duration
 	// The minimum time between two regular heartbeat acknowledgments. The nodes consider a gateway unreachable after 20 seconds,
 	// and may need 10 of those seconds to tell each other that they have seen it.
 	ackInterval time.Duration
@@ -64,7 +66,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, fallbackTimeout: 4 * time.Second,
+	roundTripInterval: time.Second, maxExtraPause: 4 * time.Second, maxLostResponses: 2048, fallbackTimeout: 4 * time.Second,
 	ackInterval: 4500 * time.Millisecond, idlePeriod: 5 * time.Minute, idleGroupSize: 100, latePollGrace: 2 * time.Second,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }
@@ -78,8 +80,7 @@ const (
 	maxBodyBytes = 16 << 10
 	// The kernel would otherwise keep megabytes for each connection that a guest does not read.
 	sendBufferBytes = 128 << 10
-	// A TLS handshake costs a node as much as this many requests. With a node of 0.6.0, a guest causes one with each
-	// long poll that it abandons.
+	// A TLS handshake costs a node as much as this many requests.
 	handshakeCost = 20
 	// Above a guest's rate limit, the gateway pauses this long before it refuses a request, or tries again to admit a
 	// connection. So the guest can't keep the processor busy.

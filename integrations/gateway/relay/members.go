@@ -19,7 +19,7 @@ const maxClusters = 3
 // trusted less than the other members.
 const voter, learner, invited = "voter", "learner", "invited"
 
-// identity is what a node says about itself. It is empty for a node of release 0.6.0.
+// identity is what a node says about itself. It is empty until the node has responded, or a member list has its URL.
 type identity struct {
 	Cluster string `json:"cluster"`
 	ID      uint64 `json:"id"`
@@ -229,6 +229,8 @@ func (r *Relay) whyUnused(n *node) string {
 		return other.identity.is(n.identity) && other.lastProbe.health >= stale && (n.lastProbe.health == down || isAhead)
 	}
 	switch {
+	case n.isTooOld:
+		return errTooOld.Error()
 	case n.identity.Cluster == "":
 		if !n.isSeed && !n.isPreferred {
 			return "it does not report a cluster id, and the gateway's configuration file does not list it"
@@ -266,7 +268,7 @@ func (r *Relay) updateStates(hasChanged bool) {
 		before := n.state.Load()
 		state := nodeState{health: n.lastProbe.health, problem: n.lastProbe.problem, since: before.since}
 		state.isPreferred = state.health == current && (n.isPreferred || n.isSeed && listsOnlyLearners)
-		state.cluster, state.isTrusted = cmp.Or(n.identity.Cluster, r.cluster), n.isTrusted() || n.isSeed && n.identity.Cluster == ""
+		state.cluster, state.isTrusted = cmp.Or(n.identity.Cluster, r.cluster), n.isTrusted()
 		if state.isTrusted && n.lastStatus != nil {
 			state.version = n.lastStatus.Version
 		}

@@ -34,7 +34,7 @@ func (n *fakeNode) member() member {
 func (s says) at(nodes ...*fakeNode) {
 	for _, n := range nodes {
 		text, _ := json.Marshal(Status{Name: "hv1", Current: !s.isStale, Version: s.version, Members: mapSlice(s.members, (*fakeNode).member),
-			Node: identity{s.cluster, n.member().ID, s.role, s.index}, Assignment: s.assignment})
+			Node: identity{s.cluster, n.member().ID, s.role, s.index}, Assignment: s.assignment, BarrierMs: new(uint32)})
 		n.onProbe(plain(http.StatusOK, string(text)))
 	}
 }
@@ -140,7 +140,7 @@ func TestAMemberThatIsDownKeepsItsAddress(t *testing.T) {
 	until(t, "a warning", func() bool { return len(r.Warnings()) == 1 })
 	contains(t, r.Warnings()[0], "can't open a new connection to "+b.URL)
 	// Its peers miss it too, so the fault is not this gateway's.
-	a.onProbe(plain(200, `{"name":"hv1","current":true,"node":{"cluster":"one","id":97,"role":"voter","index":1},"members":[{"id":97},{"id":98}]}`))
+	a.onProbe(plain(200, `{"name":"hv1","barrierMs":0,"current":true,"node":{"cluster":"one","id":97,"role":"voter","index":1},"members":[{"id":97},{"id":98}]}`))
 	until(t, "no warning", func() bool { return len(r.Warnings()) == 0 })
 	untilKnown(t, r, map[*fakeNode]string{a: "current", b: "down"})
 }
@@ -220,16 +220,16 @@ func TestPreferredNodesComeFirstWhileTheyAreCurrent(t *testing.T) {
 }
 
 func TestOfSeveralClustersTheHighestVersionWins(t *testing.T) {
-	all := startNodes(t, "a", "b", "c", "learner", "old release")
-	a, b, c, l, old := all[0], all[1], all[2], all[3], all[4]
+	all := startNodes(t, "a", "b", "c", "learner")
+	a, b, c, l := all[0], all[1], all[2], all[3]
 	says{cluster: "one", role: voter, index: 1, version: 10, members: all[:4]}.at(a, b, c)
 	says{cluster: "one", role: learner, index: 1, version: 1 << 50, members: all[:4]}.at(l)
 	file := filepath.Join(t.TempDir(), "members.json")
 	restored := says{cluster: "two", role: voter, index: 1, version: 1 << 40, members: all[:1]}
-	first := map[*fakeNode]string{a: "current", b: "current", c: "current", l: "current", old: "current"}
-	second := map[*fakeNode]string{a: "current", b: "unused", c: "unused", l: "unused", old: "current"}
+	first := map[*fakeNode]string{a: "current", b: "current", c: "current", l: "current"}
+	second := map[*fakeNode]string{a: "current", b: "unused", c: "unused", l: "unused"}
 	t.Run("first", func(t *testing.T) {
-		r := remembering(t, file, a, old)
+		r := remembering(t, file, a)
 		untilKnown(t, r, first)
 		restored.at(a)
 		untilKnown(t, r, second)
@@ -243,7 +243,7 @@ func TestOfSeveralClustersTheHighestVersionWins(t *testing.T) {
 		untilStored(t, r)
 	})
 	// The choice was not stored, and the first cluster not forgotten.
-	r := remembering(t, file, a, old)
+	r := remembering(t, file, a)
 	first[a] = "unused"
 	untilKnown(t, r, first)
 	equal(t, len(r.Warnings()), 0)
@@ -289,7 +289,7 @@ func TestAnOldConnectionDoesNotHideAnUntrustedCertificate(t *testing.T) {
 	}
 	r := newRelay(t, a)
 	r.limits.trialInterval = 10 * time.Millisecond
-	a.onProbe(plain(200, `{"name":"hv1","current":true,"restMs":3000}`))
+	a.onProbe(plain(200, `{"name":"hv1","barrierMs":0,"current":true,"restMs":3000}`))
 	r.limits.maxExtraPause = 0
 	run(t, r)
 	untilStates(t, r, "current")

@@ -17,8 +17,11 @@ import (
 	"time"
 )
 
+const upgradeAdvice = "upgrade the cluster to 0.10.0 or later before you upgrade its gateways"
+
 var (
-	errNoGateways = errors.New("does not accept gateway connections; upgrade it to 0.6.0 or later, and check that this is its manage port")
+	errNoGateways = errors.New("does not accept this gateway's protocol; check that this is its manage port, and if it runs a release before 0.10.0, " + upgradeAdvice)
+	errTooOld     = errors.New("it runs a release before 0.10.0; " + upgradeAdvice)
 	errEvicted    = errors.New("the request was canceled to fail over to a healthier node")
 	errSlow       = errors.New("the request was canceled to fail over to a faster node")
 	errSilent     = errors.New("does not respond")
@@ -76,6 +79,8 @@ type observations struct {
 	slowness  slowness
 	// The member at this URL: the one that last responded there, or the one that is listed with the URL in a member list.
 	identity identity
+	// Whether the latest status came from a release that the gateway does not support. A failed probe does not clear it.
+	isTooOld bool
 	// Whether a member list has the URL.
 	isAdvertised bool
 	// Why a new connection fails although the established one works; see tryNewConnections.
@@ -156,7 +161,7 @@ func (n *node) exchange(ctx context.Context, r *request, l *limits, guestLimit *
 // healthy.
 func (n *node) send(ctx context.Context, r *request, resp *response, guestLimit *bucket) error {
 	for isLastTry := false; ; isLastTry = true {
-		conn, isNew, err := n.reserve(ctx, r, resp.limits, guestLimit)
+		conn, isNew, err := n.reserve(ctx, resp.limits, guestLimit)
 		if err != nil {
 			return unprocessedError{normalizeError(ctx, err)}
 		}

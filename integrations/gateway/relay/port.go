@@ -60,12 +60,7 @@ type Answer struct {
 }
 
 // Open starts a port that attributes every connection on the listeners to this NIC. The port takes ownership of the listeners.
-func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
-	return r.OpenWithFacts(nic, Facts{}, listeners...)
-}
-
-// OpenWithFacts is like Open, but sets the facts before the port serves its first request.
-func (r *Relay) OpenWithFacts(nic NIC, facts Facts, listeners ...net.Listener) *Port {
+func (r *Relay) Open(nic NIC, facts Facts, listeners ...net.Listener) *Port {
 	return r.open(nic, facts, rankFor(nic), listeners...)
 }
 

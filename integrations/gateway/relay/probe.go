@@ -25,7 +25,7 @@ const (
 	unused health = iota
 	// The node is unreachable or hangs, or it resets connections because it is quarantined or has not caught up.
 	down
-	// The node does not know the gateway's key, perhaps because it was wiped. Or its release does not support gateways.
+	// The node does not know the gateway's key, perhaps because it was wiped. Or it does not accept the gateway's protocol.
 	refusing
 	// No probe has completed yet.
 	unknown
@@ -55,7 +55,7 @@ type nodeState struct {
 	// Only a current node is marked as slow. The delay is 0 if it is unknown.
 	isSlow bool
 	delay  time.Duration
-	// The cluster that the node's data belongs to. It is empty if only nodes of release 0.6.0 respond.
+	// The cluster that the node's data belongs to. It is empty until a node has responded.
 	cluster string
 	// Whether the gateway trusts the versions that the node reports, and if so, the node's version at the last probe.
 	isTrusted bool
@@ -89,7 +89,7 @@ type Status struct {
 	Members []member `json:"members"`
 	// The extra time between two probes that a node with many gateways requests.
 	RestMs uint16 `json:"restMs"`
-	// How long a request waits for a read barrier at the node. Nil before release 0.9.0.
+	// How long a request waits for a read barrier at the node. A node that omits it is too old for this gateway.
 	BarrierMs *uint32 `json:"barrierMs"`
 	// How many times the node has reloaded its certificates.
 	Reloads int `json:"reloads"`
@@ -198,7 +198,7 @@ func (r *Relay) queryStatus(ctx context.Context, n *node, query *request, timeou
 		return Status{}, false, normalizeError(resp.Request.Context(), err)
 	}
 	status, err = parseStatus(body)
-	status.HasHeartbeats = status.HasHeartbeats && resp.conn.isHTTP2 && !resp.isDraining()
+	status.HasHeartbeats = status.HasHeartbeats && !resp.isDraining()
 	return status, resp.isDraining(), err
 }
 
@@ -222,6 +222,9 @@ func (r *Relay) sendWanted(ctx context.Context, n *node, status Status) {
 
 func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probeResult {
 	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, r.report.Load()), timeout)
+	if err == nil && status.BarrierMs == nil {
+		return failedProbe(errTooOld)
+	}
 	r.sendWanted(ctx, n, status)
 	switch {
 	case err != nil:
@@ -233,7 +236,7 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 }
 
 func failedProbe(err error) probeResult {
-	if IsDenied(err) || errors.Is(err, errNoGateways) {
+	if IsDenied(err) || errors.Is(err, errNoGateways) || errors.Is(err, errTooOld) {
 		return probeResult{health: refusing, problem: err.Error()}
 	}
 	return probeResult{health: down, problem: err.Error()}
@@ -323,6 +326,7 @@ func (r *Relay) setState(n *node, result probeResult) {
 	if n.lastProbe = result; result.status != nil {
 		n.lastStatus, n.lastStatusAt, n.identity = result.status, time.Now(), result.status.Node
 	}
+	n.isTooOld = result.problem == errTooOld.Error() || n.isTooOld && result.status == nil
 	r.observeDelay(n)
 	r.updateStates(r.learnFrom(n) || result.health != health || n.identity != ident)
 	if r.running != nil {

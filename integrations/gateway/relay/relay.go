@@ -30,8 +30,8 @@ import (
 	"time"
 )
 
-// The ALPN protocols by which the manage port of a node recognizes a gateway: HTTP/2, and the HTTP/1.1 of release 0.6.0.
-const protocol, oldProtocol = "metad-gateway/2", "metad-gateway/1"
+// The ALPN protocol by which the manage port of a node recognizes a gateway. The connection then carries HTTP/2.
+const protocol = "metad-gateway/2"
 
 // The maximum number of nodes in one list of the configuration file, and of members learned from one cluster.
 const maxNodes = 64
@@ -253,7 +253,7 @@ func (r *Relay) awaitStart() {
 func newTLSConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {
 	tlsConfig := &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		NextProtos: []string{protocol, oldProtocol},
+		NextProtos: []string{protocol},
 		// With `Certificates`, Go would send no certificate to a node that asks for one from its own authorities.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
 	}

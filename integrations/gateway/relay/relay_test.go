@@ -95,7 +95,7 @@ func TestAskPrefersACurrentNode(t *testing.T) {
 	equal(t, ask(nil), "[hv1 [lan] false ] <nil>")
 	nodes[1].onProbe(plain(200, "<html>"))
 	contains(t, ask(nil), nodes[0].URL+": unknown [0m key")
-	contains(t, ask(nil), nodes[1].URL+": does not accept gateway connections")
+	contains(t, ask(nil), nodes[1].URL+": does not accept this gateway's protocol")
 }
 
 func TestAStaleAnswerDoesNotWaitForANodeThatIsDown(t *testing.T) {

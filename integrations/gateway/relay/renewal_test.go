@@ -21,12 +21,24 @@ func idleGuest(t *testing.T) (a, b *fakeNode, g guest, change chan struct{}) {
 	a.onGuest(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-change:
-			at(9)(w, r)
+			envelopeAt(9)(w, r)
 		case <-r.Context().Done():
 		}
 	})
-	b.onGuest(at(8))
+	b.onGuest(envelopeAt(8))
 	return a, b, g, change
+}
+
+// envelopeAt is like `at`, but responds with an envelope if the request specifies that.
+func envelopeAt(version int) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !r.URL.Query().Has("envelope") {
+			at(version)(w, r)
+			return
+		}
+		envelope := fmt.Sprintf(`{"version":%d,"stale":false,"access":"own","value":"v%[1]d."}`, version)
+		confirmed(200, envelope, versionHeader, fmt.Sprint(version), "X-Metad-Envelope", "true", "Content-Type", "application/json")(w, r)
+	}
 }
 
 func lastTimeout(n *fakeNode) float64 {
@@ -53,7 +65,7 @@ func TestAWatchRenewsItsPollWithoutANewRequest(t *testing.T) {
 	equal(t, len(a.requests()), 1)
 	until(t, "the status", func() bool { return g.Last().Status == 204 })
 	close(change)
-	equal(t, next(), client.State{Version: 9, Value: "v9."})
+	equal(t, next(), client.State{Version: 9, Value: "v9.", Access: client.AccessOwn})
 }
 
 func TestALateNodeGivesAnActiveGuestARenewalAndGetsNoNewRequest(t *testing.T) {

@@ -17,7 +17,7 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 	n.onProbe(func(w http.ResponseWriter, r *http.Request) {
 		n.update(func() {
 			probes++
-			fmt.Fprintf(w, `{"name":"hv1","current":true,"wantsVms":%t}`, r.Header.Get(reportHeader) != has)
+			fmt.Fprintf(w, `{"name":"hv1","barrierMs":0,"current":true,"wantsVms":%t}`, r.Header.Get(reportHeader) != has)
 		})
 	})
 	untilReported := func(want string) {
@@ -62,7 +62,7 @@ func TestAReportOutlastsItsProbe(t *testing.T) {
 	n := startNode(t, "a", protocol)
 	r := newRelay(t, n)
 	n.onGuest(hang)
-	n.onProbe(plain(200, `{"name":"hv1","current":true,"wantsVms":true}`))
+	n.onProbe(plain(200, `{"name":"hv1","barrierMs":0,"current":true,"wantsVms":true}`))
 	r.SetCondition(Condition{})
 	for range 20 {
 		r.awaitProbe(t.Context(), r.configured[0])

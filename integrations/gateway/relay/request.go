@@ -56,8 +56,6 @@ type request struct {
 	lease time.Duration
 	// Whether the request is for the health check path, which nodes serve without reading their state.
 	isHealthCheck bool
-	// Whether the gateway has turned the request into a linearizable read.
-	hasBarrier bool
 	// Whether the request may be sent to a second node, even if the first may have acted on it.
 	isRetryable bool
 	// When the gateway stops waiting for nodes. Zero means no deadline.

@@ -27,8 +27,8 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 		{report, "POST /phone-home", "Content-Length: 4", "keys"},
 		{"POST /identity HTTP/1.1\nHost: a\nOrigin: b\nConnection: origin\nTransfer-Encoding: chunked\n\n1\n{\n1\n}\n0\n\n", "POST /identity", "Origin: b", "{}"},
 	} {
-		inBothProtocols(t, c.line, func(t *testing.T, spoken string) {
-			n := startNode(t, "a", spoken)
+		t.Run(c.line, func(t *testing.T) {
+			n := startNode(t, "a", protocol)
 			openGuest(t, newRelay(t, n), web).send(c.sent).expect(200, "a")
 			seen := n.requests()[0]
 			name, value, _ := strings.Cut(c.header, ": ")
@@ -82,8 +82,8 @@ func TestNoRequestHidesAnother(t *testing.T) {
 		"a tunnel":                "CONNECT 127.0.0.1:1 HTTP/1.1\nHost: a\n\n",
 		"the beginning of HTTP/2": "PRI * HTTP/2.0\n\nSM\n\n",
 	} {
-		inBothProtocols(t, name, func(t *testing.T, spoken string) {
-			n := startNode(t, "a", spoken)
+		t.Run(name, func(t *testing.T) {
+			n := startNode(t, "a", protocol)
 			g := openGuest(t, newRelay(t, n), web)
 			c := g.send(outer + inner)
 			c.CloseWrite()

@@ -66,9 +66,9 @@ func (r *response) closeBody() {
 	r.Body = http.NoBody
 }
 
-// isDraining tells whether the node is about to stop. A node of release 0.6.0 shows that only by closing the connection.
+// isDraining tells whether the node is about to stop.
 func (r *response) isDraining() bool {
-	return r.Close || r.Header[drainingHeader] != nil
+	return r.Header[drainingHeader] != nil
 }
 
 func (r *response) isStream() bool {

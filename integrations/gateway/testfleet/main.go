@@ -1,7 +1,7 @@
 // Command testfleet runs real relays for tests and benchmarks, with pipes in place of taps. It changes no network.
 //
 // It reads a line of JSON with its settings, and then one for each command, and responds to each with a line.
-// test/harness/guest-fleet.ts is the other side. Apart from recent.go, it uses only what the relay of release 0.6.0 has too.
+// test/harness/guest-fleet.ts is the other side.
 package main
 
 import (
@@ -97,7 +97,7 @@ func main() {
 		case "listen":
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
 			check(err)
-			relays[0].Open(relay.NIC{MAC: next.MAC, Network: next.Network}, listener)
+			relays[0].Open(relay.NIC{MAC: next.MAC, Network: next.Network}, relay.Facts{}, listener)
 			answer["port"] = listener.Addr().(*net.TCPAddr).Port
 		}
 		answer["errors"], answer["lastError"] = all.errors.Load(), all.lastError.Load()
@@ -106,13 +106,22 @@ func main() {
 	}
 }
 
-// openPort opens a guest's port as release 0.6.0 can. In later builds, recent.go sets a function that adds the facts of the VM.
-var openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) *relay.Port {
-	return r.Open(relay.NIC{MAC: vm.MAC, Network: "lan"}, listener)
+func openPort(r *relay.Relay, vm guestSettings, listener net.Listener) *relay.Port {
+	return r.Open(relay.NIC{MAC: vm.MAC, Network: "lan", VM: vm.Name, UUID: vm.UUID}, relay.Facts{Tags: vm.Tags}, listener)
 }
 
-// Nil in a build for release 0.6.0.
-var runVMs func(relays []*relay.Relay, count int)
+// runVMs makes each relay report `count` invented VMs to the nodes.
+func runVMs(relays []*relay.Relay, count int) {
+	for i, r := range relays {
+		condition := relay.Condition{Release: "test", HasGuard: true}
+		for n := i * count; n < (i+1)*count; n++ {
+			mac := fmt.Sprintf("52:54:00:%02x:%02x:%02x", n>>16, n>>8&255, n&255)
+			nic := relay.NIC{MAC: mac, Network: "lan", VM: fmt.Sprint("vm-", n), UUID: fmt.Sprintf("00000000-0000-4000-8000-%012x", n)}
+			condition.VMs = append(condition.VMs, relay.VM{NIC: nic})
+		}
+		r.SetCondition(condition)
+	}
+}
 
 // sumStats counts the handshakes of all relays, and how many see a node in each state.
 func sumStats(relays []*relay.Relay) (handshakes int, states map[string]int) {

@@ -2,6 +2,7 @@
 package fakenode
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -21,14 +22,12 @@ type State struct {
 	// The whole tree as JSON.
 	Root  string
 	Stale bool
-	// The member `access` of the envelope. If empty, it is left out, as in release 0.5.0.
+	// The member `access` of the envelope. Default "own".
 	Access string
 	// The node looks current, but fails linearizable reads.
 	CutOff bool
 	// The session token that the node requires, if any.
 	Token string
-	// The node ignores `envelope=true` and sends the bare value, like release 0.4.0.
-	NoEnvelope bool
 	// The node acts as if behind OpenStack's metadata proxy, which drops the headers in both directions.
 	Neutron bool
 	// If set, it responds in place of the node.
@@ -130,32 +129,17 @@ func (s State) sendValue(w http.ResponseWriter, r *http.Request) {
 		tree, _ := body.(map[string]any)
 		body = tree[name]
 	}
-	status, header := http.StatusOK, http.Header{"X-Metad-Version": {fmt.Sprint(s.Version)}}
+	status := http.StatusOK
 	if body == nil {
 		status = http.StatusNotFound
 	}
-	if s.Stale {
-		header.Set("X-Metad-Stale", "true")
-	}
-	hasEnvelope := !s.NoEnvelope && r.URL.Query().Get("envelope") == "true"
-	if hasEnvelope {
-		header.Set("X-Metad-Envelope", "true")
-		envelope := map[string]any{"version": s.Version, "stale": s.Stale, "value": body}
-		if s.Access != "" {
-			envelope["access"] = s.Access
-		}
-		body = envelope
-	}
-	if hasEnvelope || r.Header.Get("Accept") == "application/json" {
-		w.Header().Set("Content-Type", "application/json")
-	}
-	for name := range header {
-		if !s.Neutron {
-			w.Header()[name] = header[name]
-		}
+	w.Header().Set("Content-Type", "application/json")
+	if !s.Neutron {
+		w.Header().Set("X-Metad-Version", fmt.Sprint(s.Version))
+		w.Header().Set("X-Metad-Envelope", "true")
 	}
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body)
+	_ = json.NewEncoder(w).Encode(map[string]any{"version": s.Version, "stale": s.Stale, "access": cmp.Or(s.Access, "own"), "value": body})
 }
 
 // Until waits for a condition, and fails the test if it does not come.
