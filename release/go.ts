@@ -38,8 +38,8 @@ export function pathOf(program: 'go' | 'gofmt'): string {
 }
 
 /** The arguments of `go` that build a program, in the folder `MODULE`. */
-export function programBuild(program: string, file: string): string[] {
-  return ['build', ...BUILD_FLAGS, `-ldflags=-s -w -X main.version=${VERSION}`, '-o', file, program];
+export function programBuild(program: string, file: string, version: string = VERSION): string[] {
+  return ['build', ...BUILD_FLAGS, `-ldflags=-s -w -X main.version=${version}`, '-o', file, program];
 }
 
 function toolchainOf(program: string): Toolchain[] {

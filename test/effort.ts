@@ -17,12 +17,10 @@ export const SHORT_PASS = {
   files: [
     'test/bench/bench.test.ts',
     'test/conformance/one-node.test.ts',
-    'test/e2e/agent/upgrade.test.ts',
+    'test/e2e/{agent,gateway}/upgrade.test.ts',
     'test/e2e/membership/replace-under-load.test.ts',
     'test/e2e/metadctl/transcript.test.ts',
     'test/e2e/operation/operators-week.test.ts',
-    'test/e2e/upgrades/earlier-gateways.test.ts',
-    'test/e2e/upgrades/earlier-agents.test.ts',
     'test/e2e/upgrades/earlier-guests.test.ts',
     'test/e2e/upgrades/earlier-releases.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',

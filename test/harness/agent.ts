@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as go from '../../release/go.ts';
 import { ROOT } from '../parts.ts';
-import { buildRelease, type Release } from './earlier-releases.ts';
+import { buildPreviousRelease, PREVIOUS_RELEASE } from './previous-release.ts';
 
 const CACHE = join(ROOT, 'node_modules/.cache/agent');
 
@@ -23,10 +23,10 @@ export function buildAgent(): Promise<string> {
   return built;
 }
 
-/** Like `buildAgent`, from the sources of a release. */
-export function buildEarlierAgent(release: Release): Promise<string> {
-  const module = join(dirname(buildRelease(release)), 'integrations');
-  return buildProgram(`metad-agent-${release}`, './cmd/metad-agent', module);
+/** Builds a program from the sources of the previous release. `source` is its package. */
+export function buildPreviousProgram(program: string, source = `./cmd/${program}`): Promise<string> {
+  const module = join(buildPreviousRelease().directory, 'integrations');
+  return buildProgram(`${program}-${PREVIOUS_RELEASE.version}`, source, module, PREVIOUS_RELEASE.version);
 }
 
 /** Builds `metad-gateway`. It changes the network, so run it only in a network namespace of the test. */
@@ -40,9 +40,10 @@ export async function buildProgram(
   program: string,
   source = `./cmd/${program}`,
   module = go.MODULE,
+  version?: string,
 ): Promise<string> {
   const file = join(CACHE, program);
-  const args = go.programBuild(source, file);
+  const args = go.programBuild(source, file, version);
   mkdirSync(CACHE, { recursive: true });
   await promisify(execFile)('flock', [join(CACHE, 'lock'), go.pathOf('go'), ...args], {
     cwd: module,

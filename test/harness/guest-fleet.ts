@@ -1,7 +1,5 @@
-import { type ChildProcessByStdio, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { cpSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import {
@@ -12,26 +10,16 @@ import {
   SHARED_PATH,
   send,
 } from '../../examples/learner-capacity/fleet.ts';
-import * as go from '../../release/go.ts';
-import { buildProgram } from './agent.ts';
-import { buildRelease, type Release } from './earlier-releases.ts';
+import { buildPreviousProgram, buildProgram } from './agent.ts';
 
 // Many guests behind real relays, in one process: integrations/gateway/testfleet.
 
 const PACKAGE = './gateway/testfleet';
 
-/** Returns the program, with the relay of the current sources or of a release. */
-export async function buildFleet(release?: Release): Promise<string> {
-  if (release === undefined) return await buildProgram('testfleet', PACKAGE);
-  const module = join(dirname(buildRelease(release)), 'integrations');
-  cpSync(join(go.MODULE, PACKAGE), join(module, PACKAGE), {
-    recursive: true,
-    filter: (path) => release !== '0.6.0' || !path.endsWith('recent.go'),
-  });
-  const file = join(module, 'testfleet');
-  execFileSync(go.pathOf('go'), go.programBuild(PACKAGE, file), { cwd: module, env: go.GO_ENV });
-  return file;
-}
+export const buildFleet = (): Promise<string> => buildProgram('testfleet', PACKAGE);
+
+/** Like `buildFleet`, with the relay of the previous release. */
+export const buildPreviousFleet = (): Promise<string> => buildPreviousProgram('testfleet', PACKAGE);
 
 export const macOf = (n: number): string =>
   `52:54:00${n.toString(16).padStart(6, '0').replace(/../g, ':$&')}`;
@@ -92,7 +80,7 @@ export interface FleetOptions {
   readonly ca: string;
   /** Guest `n` has the NIC `macOf(n)` in `lan`, at the gateway of `keys[n % keys.length]`. */
   readonly guests: number;
-  /** Describes the VM of guest `n`. The relay of 0.6.0 ignores it. */
+  /** Describes the VM of guest `n`. */
   readonly vmOf?: (n: number) => FleetVm;
   /** Further members of the relays' `Config`, such as `HasFixedNodes`. */
   readonly relay?: object;
@@ -102,7 +90,7 @@ export interface FleetReport {
   /** The failed requests of all guests so far. */
   readonly errors: number;
   readonly lastError: string | null;
-  /** Of all gateways so far. Those of 0.6.0 count none. */
+  /** Of all gateways so far. */
   readonly handshakes: number;
   /** How many pairs of a gateway and a node are in each state, such as `current`. */
   readonly states: Readonly<Record<string, number>>;

@@ -140,10 +140,10 @@ export class Hypervisor {
   }
 
   /** Starts a service, and waits until it is ready. Its process id is then in /run/COMMAND.pid. */
-  async startService(command: 'run' | 'guard'): Promise<void> {
+  async startService(command: 'run' | 'guard', program = 'metad-gateway'): Promise<void> {
     await this.run(`
       rm -f /run/${command}.log
-      metad-gateway ${command} --config ${FILE} &> /run/${command}.log & echo $! > /run/${command}.pid`);
+      ${program} ${command} --config ${FILE} &> /run/${command}.log & echo $! > /run/${command}.pid`);
     const isReady = `grep 'is ready' /run/${command}.log || { cat /run/${command}.log; false; }`;
     await waitUntil(() => this.run(isReady), `metad-gateway ${command}`);
   }

@@ -2,7 +2,13 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
-import { addGateways, buildFleet, GuestFleet, registerGuests } from '../../harness/guest-fleet.ts';
+import {
+  addGateways,
+  buildFleet,
+  buildPreviousFleet,
+  GuestFleet,
+  registerGuests,
+} from '../../harness/guest-fleet.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startCluster, startNode, untilReady } from '../cluster.mjs';
@@ -49,7 +55,10 @@ export async function startSite(dir: string, options: SiteOptions): Promise<Site
   const { guests, gateways = Math.ceil(guests / GUESTS_PER_GATEWAY), gatewayRelease, nodeRelease } = options;
   mkdirSync(dir, { recursive: true });
   const { flags, ca } = await writeManageCertificate(dir);
-  const [program, script] = [await buildFleet(gatewayRelease), nodeRelease && buildRelease(nodeRelease)];
+  const [program, script] = [
+    await (gatewayRelease ? buildPreviousFleet() : buildFleet()),
+    nodeRelease && buildRelease(nodeRelease),
+  ];
   const cluster = (await startCluster(dir, { flags, script, collects: true })) as unknown as Cluster;
   const { nodes, leader } = cluster;
   await until(async () => /^metad_feature_level [6-9]/m.test(await metricsOf(nodes[0])), { what: 'level 6' });

@@ -42,7 +42,6 @@ describe.for(seeds(isLong ? 3 : 1))('enrollment, seed %i', skipFor(missingGo), a
   beforeAll(async () => {
     for (const id of VOTERS) await cluster.add(id, ...tls.flags);
     [program] = await Promise.all([buildFleet(), cluster.form(3)]);
-    await waitUntil(async () => (await cluster.client([1]).cluster.status()).feature_level >= 7, 'level 7');
     for (const name of ['base', 'web'])
       await cluster.manage(1, 'PUT', `/v1/profiles/${name}`, { cloudInit: { 'user-data': `#!${name}` } });
     const settings = { enroll: ['base'], enrollChoices: ['web'] };

@@ -64,7 +64,6 @@ describe('a gateway', skipFor(missingGo), () => {
   beforeAll(async () => {
     for (const id of [1, 2, 3]) await cluster.add(id, ...tls.flags);
     [program] = await Promise.all([buildFleet(), cluster.form(3)]);
-    await waitUntil(async () => (await cluster.client([1]).cluster.status()).feature_level >= 6, 'level 6');
     await registerGuests(port(1), GUESTS);
     keys = await addGateways(port(1), 1);
     await cluster.converged();

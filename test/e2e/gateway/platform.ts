@@ -7,7 +7,6 @@ import type { Cluster } from '../../harness/cluster.ts';
 import { FILE, Hypervisor } from '../../harness/hypervisor.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
 
 export const [VOTER, LEARNER, INVITED] = [1, 2, 11];
 export const GATEWAYS = ['hv1', 'hv2'] as const;
@@ -50,7 +49,6 @@ export class Platform {
     }
     await cluster.addInvited(INVITED, '', ...flags);
     await cluster.start(VOTER);
-    await this.untilAssignable();
     this.#addFlags = `--managed_bridges br,tn-* --nodes ${this.urlOf(VOTER)} --ca ${ca}`;
     for (const name of GATEWAYS) {
       const own = name === 'hv1' ? ' --network lan=tn-lan' : '';
@@ -58,10 +56,6 @@ export class Platform {
       await this.#powerOn(name);
       await this.on(name).startService('run');
     }
-  }
-
-  async untilAssignable(): Promise<void> {
-    await waitUntil(async () => (await this.manage.cluster.status()).feature_level >= 8, 'level 8');
   }
 
   /** Installs a new file, with a network such as `red=br:20` or with none. Returns the output of `gateway add`. */

@@ -131,7 +131,6 @@ describe('behind gateways', skipFor(missingGo), () => {
     for (const id of [1, 2, 3]) await cluster.add(id, ...tls.flags, ...limits);
     cluster.install(1, script);
     [program] = await Promise.all([buildFleet(), cluster.form(3)]);
-    await waitUntil(async () => (await cluster.client([1]).cluster.status()).feature_level >= 6, 'level 6');
     await registerGuests(port(1), GUESTS + 3);
     await cluster.manage(1, 'PUT', `/v1/data/nodes/host-${GUESTS}`, { large: LARGE });
     keys = await addGateways(port(1), 4, ['lan', 'blue']);

@@ -6,7 +6,6 @@ import { FILE, Hypervisor } from '../../harness/hypervisor.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
 
 /** Two tenants, each with a network and a bridge of that name. Their guests have the same MAC and IP addresses. */
 export const TENANTS = ['red', 'blue'] as const;
@@ -54,7 +53,6 @@ export class TwoHypervisorSite {
     this.#spares = Array.from({ length: spares }, (_, i) => 4 + i);
     for (const id of [...this.#members, ...this.#spares]) await cluster.add(id, ...flags);
     await cluster.form(3);
-    await waitUntil(async () => (await cluster.client([1]).cluster.status()).feature_level >= 7, 'level 7');
     for (const number of [1, 2]) await this.#addHypervisor(number);
   }
 

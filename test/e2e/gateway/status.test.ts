@@ -49,7 +49,6 @@ async function untilAllShow(verdicts: Record<string, string>): Promise<void> {
 test('each voter knows the gateways, also after a restart of all nodes', async () => {
   for (const node of VOTERS) await cluster.add(node, ...tls.flags);
   await cluster.form(3);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 7, 'feature level 7');
   const invitation = await metadctlOk('member', 'invite', '-o', 'value', ...cluster.endpoints(1));
   await cluster.addInvited(LEARNER, invitation.trim(), ...tls.flags);
   await cluster.start(LEARNER);

@@ -185,7 +185,6 @@ class Operator {
     await this.#cluster.kill9(VOTER);
     rmSync(this.#cluster.node(VOTER).dataDir, { recursive: true });
     await this.#cluster.start(VOTER, '--restore', file);
-    await this.platform.untilAssignable();
     this.checks.hosts = hosts;
     for (const gateway of newKeys) await this.#installKey(gateway, '');
     await this.checks.run();

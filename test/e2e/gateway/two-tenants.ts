@@ -2,11 +2,9 @@ import { hash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REATTACH_LEVEL } from '@metad/kv-store/internal';
 import type { Cluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
 import { type Relayed, TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
 
 export interface Vm {
   readonly id: number;
@@ -105,10 +103,6 @@ export class TwoTenants {
   async #addLearner(): Promise<void> {
     const cluster = this.#cluster;
     cluster.launch(LEARNER);
-    await waitUntil(
-      async () => (await cluster.client([VOTER]).cluster.status()).feature_level >= REATTACH_LEVEL,
-      'the feature level',
-    );
     await cluster.listening(LEARNER);
     await cluster.addLearner(VOTER, LEARNER);
     await cluster.converged();

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { buildRelease } from '../../harness/earlier-releases.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { versionOf } from '../../harness/http.ts';
 import { FILE, Hypervisor, type Port } from '../../harness/hypervisor.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { buildPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -74,9 +74,6 @@ async function joinLearner(): Promise<void> {
   await cluster.ready(LEARNER);
 }
 
-const untilLevel = (level: number) =>
-  waitUntil(async () => (await cluster.metrics(VOTER)).Ok.feature_level >= level, `level ${level}`);
-
 async function createGuests(snippet = SNIPPET): Promise<DriveGuest[]> {
   lastNumber += 1;
   const guests = TENANTS.map((tenant) => new DriveGuest(hypervisor, tenant, lastNumber));
@@ -131,9 +128,9 @@ beforeAll(async () => {
   await cluster.add(VOTER, ...flags);
   const { ports } = await cluster.add(LEARNER, ...flags, '--advertise_cluster', learnerAddress);
   await network.route(LEARNER, port, ports.cluster);
-  for (const id of cluster.ids) cluster.install(id, buildRelease('0.7.0'));
+  for (const id of cluster.ids) cluster.install(id, buildPreviousRelease().metad);
   await cluster.start(VOTER);
-  await untilLevel(7);
+  await waitUntil(async () => (await cluster.metrics(VOTER)).Ok.feature_level === 9, 'feature level 9');
   await joinLearner();
   await setProfiles('first');
   await setNetworks();
@@ -156,18 +153,11 @@ afterAll(async () => {
   await network.close();
 });
 
-test('in a rolling upgrade, a node of 0.7.0 serves the files, but refuses the report', async () => {
+test('in a rolling upgrade, a node of the previous release serves the files', async () => {
   await cluster.stop(VOTER);
   cluster.install(VOTER, METAD);
   await cluster.start(VOTER);
-  const guests = await createGuests();
-  await all(guests, async (guest) =>
-    expect(await guest.boot()).toMatchObject({
-      applied: `${guest.name}: first of ${guest.tenant}`,
-      hasFailed: false,
-      warnings: [expect.stringContaining('Failed to post phone home')],
-    }),
-  );
+  await bootAll(await createGuests());
 });
 
 test('a first boot outlasts the upgrade of its node, and a second boot needs nothing', async () => {
@@ -175,7 +165,6 @@ test('a first boot outlasts the upgrade of its node, and a second boot needs not
   await cluster.stop(LEARNER);
   cluster.install(LEARNER, METAD);
   const [first] = await Promise.all([bootAll(guests), untilHeld(guests).then(() => cluster.start(LEARNER))]);
-  await untilLevel(8);
 
   await hypervisor.stopService('run');
   expect.soft(await all(guests, (guest) => guest.boot())).toEqual(first);

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
-import { buildRelease, RELEASES, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { json, versionOf } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
@@ -181,8 +181,7 @@ describe('the provider', skipFor(missingTofu), () => {
     });
   });
 
-  describe('through a node of 0.4.0', skipFor(whyNoReleases()), () => {
-    const level = async () => (await mixed.metrics(3)).Ok.feature_level;
+  describe('through a node of the previous release', skipFor(whyNoPreviousRelease()), () => {
     const all = (release: number) =>
       machine('old', '10.4.0.1', release) +
       resource('metad_data', `path = "/old"\nvalue = { release = ${release} }`) +
@@ -190,10 +189,9 @@ describe('the provider', skipFor(missingTofu), () => {
       resource('metad_range', `range = "10.4.1.0/24"\nmapping = { role = "/roles/${release}" }`);
 
     beforeAll(async () => {
-      mixed.install(3, buildRelease('0.4.0'));
+      mixed.install(3, buildPreviousRelease().metad);
       await mixed.form(3);
       asked = { cluster: mixed, id: 3 };
-      expect(await level()).toBe(RELEASES['0.4.0'].level);
     });
 
     test('waits for an address, and names its owner in its own words', async () => {
@@ -222,7 +220,6 @@ describe('the provider', skipFor(missingTofu), () => {
       await mixed.stop(3);
       mixed.install(3, METAD);
       await mixed.start(3);
-      await waitUntil(async () => (await level()) > RELEASES['0.4.0'].level, 'the next feature level');
       expect(await tofu.apply('saved')).toContain('0 added, 4 changed');
       await tofu.expectEmptyPlan();
     });

@@ -77,11 +77,19 @@ metadctl gateway add hv1 --context prod --network lan --out ../gateway.yaml
 metadctl network set lan --reports true
 sed -n '/BEGIN PRIVATE/,/END PRIVATE/s/^ *//p' ../gateway.yaml > ../gateway.key
 openssl req -x509 -key ../gateway.key -subj /CN=hv1 -out ../gateway.crt
+cat > ../ask.cjs << 'END'
+const [method, path] = process.argv[2].split(' ');
+const [cert, key] = ['crt', 'key'].map((type) => require('node:fs').readFileSync('../gateway.' + type));
+const options = { cert, key, ALPNProtocols: ['metad-gateway/2'], rejectUnauthorized: false };
+const createConnection = () => require('node:tls').connect(9611, '10.0.0.1', options);
+const session = require('node:http2').connect('https://10.0.0.1:9611', { createConnection });
+const headers = { ':method': method, ':path': path, 'X-Metad-Gateway-Nic': '52:54:00:00:00:13@lan' };
+const stream = session.request(headers).on('end', () => session.close());
+if (method === 'POST') stream.end(process.argv[3]);
+stream.pipe(process.stdout);
+END
 cat > ../boot.sh << 'END'
-ask() {
-  printf '%s\\r\\n' "$1 HTTP/1.0" 'X-Metad-Gateway-Nic: 52:54:00:00:00:13@lan' "Content-Length: \${#2}" '' | cat - <(printf %s "$2") |
-    openssl s_client -quiet -connect 10.0.0.1:9611 -alpn metad-gateway/1 -cert ../gateway.crt -key ../gateway.key | sed '1,/^\\r$/d'
-}
+ask() { '${process.execPath}' ../ask.cjs "$@"; }
 ask 'GET /nocloud/user-data?consistency=linearizable' > user-data
 ask 'POST /phone-home' "instance_id=$(ask 'GET /latest/meta-data/instance-id')&pub_key_ed25519=${encodeURIComponent(HOST_KEY)}"
 END
