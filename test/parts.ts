@@ -20,7 +20,7 @@ export const SLOW_IN_PACKAGES = [
   'cluster-api/test/server/node/calls/{forwarder,leader-calls}',
   'cluster-api/test/server/node/consensus/node',
   'cluster-api/test/server/node/founding/founding',
-  'cluster-api/test/server/node/snapshots/{layout-conversion,snapshots}',
+  'cluster-api/test/server/node/snapshots/snapshots',
   'cluster-api/test/tools/metadctl/access/cert',
   'kv-store/test/{data-directory,restore,store.crash-points,store.durability,store.kill,store.repair,store}',
   'kv-store/test/apply/command-applier',

@@ -124,7 +124,7 @@ function restore(backup: string): Tables {
 
 describe.for([
   ['a snapshot, a backup or a rewrite', 'state.db', {}],
-  ['the conversion after an upgrade', 'old-layout.db', { converts: true }],
+  ['a copy of a state in the old layout', 'old-layout.db', {}],
 ] as const)(`%s, seed ${SEED}`, ([, name, options]) => {
   test('fails, or has all rows of the undamaged tables', () => {
     const whole = tablesOf(at(`whole/${name}`));

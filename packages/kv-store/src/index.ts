@@ -14,7 +14,6 @@ export {
 } from './commands/command.ts';
 export {
   CommandFormatError,
-  commandForLevel,
   decodeCommand,
   encodeCommand,
   FIRST_COMMANDS,
@@ -25,8 +24,6 @@ export { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL, MAX_FEATURE_LEVEL } from './co
 export { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, segmentsOf } from './commands/path.ts';
 export type { AccessMode, AccessRule, Leaf, Setting, TreeName } from './commands/state-content.ts';
 export { type Version, version } from './commands/version.ts';
-export { awaitedLater, stampTime, VERSION_STEP, versionAfterRestore } from './deprecated.ts';
-export type { FileSpace as FileRoom } from './files/database-size.ts';
 export { isFull, namingFile, StoreError, type StoreErrorCode, unlessFull } from './files/store-error.ts';
 export { markHandled, startWorker } from './files/worker.ts';
 export { type LogSize, LogStore } from './log/log-store.ts';

@@ -80,7 +80,6 @@ export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { VERSION_STEP } from './commands/version.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
-export { levelOfOperations, namesMac, namesMerge, namesProfile } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { hasWriteOf } from './compare/same-write.ts';

@@ -29,7 +29,7 @@ interface ReplayedState {
   readonly committedVersion: number;
   /** Whether the log is known to have lost data that was synced. */
   readonly isLogDamaged: boolean;
-  /** Whether log.db-wal is missing. It may have been deleted, or the node may have run a release up to 0.9.0. */
+  /** Whether log.db-wal is missing. It may have been deleted, or the directory may be from a release up to 0.9.0. */
   readonly hasNoWal: boolean;
   /** Whether a consistency check has found that the rows differ from those of another node. */
   readonly isDisputed: boolean;

@@ -12,6 +12,7 @@ import {
   SAVE_POSITION,
 } from './apply/tables/position.ts';
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/tables/state-schema.ts';
+import { convertLayout } from './apply/tables/table-layout.ts';
 import type { Setting } from './commands/state-content.ts';
 import { VERSION_STEP, type Version, version } from './commands/version.ts';
 import { RESTORED_GENERATION, stateFileName } from './data-directory.ts';
@@ -111,6 +112,7 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
   const db = openForWriting(part, STATE_FORMAT, RESTORE_CONNECTION);
   let position: Position;
   try {
+    namingFile(part, () => convertLayout(db));
     namingFile(part, () => replaceSettings(db, plan));
     position = namingFile(part, () => resetPosition(db, plan));
   } finally {

@@ -24,15 +24,14 @@ interface CopyParts {
 
 /**
  * A new state file with only the rows of the current state. It replays the log until it can replace the current file. A
- * node creates a copy to convert the layout of its tables (table-layout.ts), and after an erase (the command that
- * removes old values, such as a leaked secret): SQLite leaves removed bytes inside live pages, even with
- * `secure_delete`. The steps are:
+ * node creates a copy after an erase (the command that removes old values, such as a leaked secret), because SQLite
+ * leaves removed bytes inside live pages, even with `secure_delete`. The steps are:
  *
  * 1. `Store.copyState` copies the rows like a snapshot. The copy then replays the log, while the node continues to use
  *    the old file.
  * 2. `Store.adoptCopy` makes the copy the current state, in one transaction of log.db. A crash before that leaves a
  *    file that the next start removes.
- * 3. Only after an erase: once the log is compacted past the copy and older files are gone, `LogStore.rewrite` vacuums
+ * 3. Once the log is compacted past the copy and older files are gone, `LogStore.rewrite` vacuums
  *    log.db. Only then does it record the erase as done, so after a crash the node starts again at step 1.
  */
 export class StateCopy {

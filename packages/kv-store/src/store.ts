@@ -288,16 +288,15 @@ export class Store {
 
   /**
    * Copies the state into a new file, in a worker thread. Only one at a time: end it with `adoptCopy` or `dropCopy`.
-   * Rejects with a StoreError, or with the reason of `signal`. With `converts`, tables of the old layout get the new
-   * layout (see table-layout.ts).
+   * Rejects with a StoreError, or with the reason of `signal`.
    * @internal
    */
-  async copyState(signal: AbortSignal, { converts = false } = {}): Promise<StateCopy> {
+  async copyState(signal: AbortSignal): Promise<StateCopy> {
     assert(this.#copy === null, 'only one copy of the state can be created at a time');
     this.#copy = 'building';
     const [source, part] = [this.state, join(this.#dataDir, COPY_PART)];
     try {
-      await this.#build({ ...this.#snapshotSource(), to: part, converts, replaces: true }, signal);
+      await this.#build({ ...this.#snapshotSource(), to: part, replaces: true }, signal);
       signal.throwIfAborted();
       const { state, generation } = this.#current.prepare(part);
       this.#copy = new StateCopy({ state, generation, source, log: this.log, present: () => this.state });

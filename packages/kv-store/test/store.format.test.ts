@@ -5,7 +5,6 @@ import { type Command, type WriteCommand, writeOf } from '../src/commands/comman
 import {
   BARE_FORMAT,
   CommandFormatError,
-  commandForLevel,
   decodeCommand,
   encodeCommand,
 } from '../src/commands/command-codec.ts';
@@ -17,6 +16,7 @@ import { encodeEntry } from '../src/log/entry-codec.ts';
 import { LOG_FORMAT } from '../src/log/log-schema.ts';
 import { CREATE_MANIFEST, SNAPSHOT_FORMAT } from '../src/snapshots/snapshot-manifest.ts';
 import { entry, membershipOf } from './support/fixtures.ts';
+import { encodeOldCommand } from './support/old-commands.ts';
 
 /*
  * Later releases must read these files and commands. If a test fails, the format has changed: increase its
@@ -144,7 +144,7 @@ test.for([
 ] as const)('%o keeps its bytes, and must be alone in its write', ([command, hex]) => {
   const { isByAdmin: _, ...plain } = hostsWrite;
   const write = { ...plain, author: '', idempotencyKey: '', preconditions: [], operations: [command] };
-  const bytes = Buffer.from(encodeCommand(write));
+  const bytes = Buffer.from(encodeOldCommand(write));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([command.type === 'redateKeys' ? 5 : 4, hex]);
   expect(decodeCommand(bytes)).toEqual(write);
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
@@ -152,10 +152,9 @@ test.for([
 
 test('the record of a backup keeps its bytes, and needs level 5', () => {
   const write = writeOf([{ type: 'recordBackup', value: 'v' }]);
-  const bytes = Buffer.from(encodeCommand(write));
+  const bytes = Buffer.from(encodeOldCommand(write));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([7, '94a0a090919231a176']);
   expect(decodeCommand(bytes)).toEqual(write);
-  expect([4, 5].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
   expect(() => decodeCommand(Buffer.concat([Buffer.of(5), bytes.subarray(1)]))).toThrow('a newer command');
 });
 
@@ -167,7 +166,7 @@ test.for([
     '94a0a090919e20a16101009090909090909090909191b135323a35343a30303a30303a30303a3133',
   ],
 ] as const)('%o keeps its bytes', ([command, hex]) => {
-  const bytes = Buffer.from(encodeCommand(writeOf([command])));
+  const bytes = Buffer.from(encodeOldCommand(writeOf([command])));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([8, hex]);
 });
 
@@ -194,14 +193,14 @@ test.for([
     '94a0a09091dc001020a161010090909090909090909090909191a170',
   ],
 ] as const)('%o keeps its bytes', ([command, hex]) => {
-  const bytes = Buffer.from(encodeCommand(writeOf([command])));
+  const bytes = Buffer.from(encodeOldCommand(writeOf([command])));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([9, hex]);
 });
 
 test('the grant for a next address keeps its bytes', () => {
   const operations = [{ type: 'setNextGrant', name: 'a', network: 'r', grant }] as const;
   const next = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations };
-  const bytes = Buffer.from(encodeCommand(next));
+  const bytes = Buffer.from(encodeOldCommand(next));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([
     5,
     '95a0a090919530a161a17292a72f636f6e666967ab5b222f61222c222f62225d92a22f610101',
@@ -270,7 +269,7 @@ test.each([
     BARE_FORMAT,
     [Buffer.from(encodeCommand({ type: 'setFeatureLevel', level: 2 })).toString('hex')],
   ],
-  ['write', WRITE_FORMATS[UNDO_LEVEL], [Buffer.from(encodeCommand(write)).toString('hex')]],
+  ['write', WRITE_FORMATS[UNDO_LEVEL], [Buffer.from(encodeOldCommand(write)).toString('hex')]],
   ['log', LOG_FORMAT.version, [tablesOf(LOG_FORMAT.ddl), LOG_FORMAT.applicationId, entries.map(encodeEntry)]],
   ['state', STATE_FORMAT.version, [tablesOf(STATE_FORMAT.ddl), STATE_FORMAT.applicationId]],
   ['snapshot', SNAPSHOT_FORMAT, [tablesOf(CREATE_MANIFEST)]],
@@ -281,7 +280,7 @@ test.each([
   ['additions', 3, logAdditions.slice(2, 3).map(tablesOf)],
   ['additions', 4, logAdditions.slice(3, 4).map(tablesOf)],
   ['additions', 5, logAdditions.slice(4).map(tablesOf)],
-  ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
+  ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeOldCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');
   expect(hash.slice(0, 16)).toBe(history[name][version]);

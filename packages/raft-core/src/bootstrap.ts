@@ -15,8 +15,6 @@ export function bootstrapLog(
 ): {
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
-  /** @deprecated Use `entries`. */
-  readonly entry: Entry;
 } {
   const [first] = [...voters(membership)].sort((a, b) => a - b);
   assert(first !== undefined, 'a new cluster needs at least one voter');
@@ -31,11 +29,5 @@ export function bootstrapLog(
     index: (i + 1) as LogIndex,
     payload,
   }));
-  const [entry] = entries;
-  assert(entry !== undefined, 'the first entry holds the membership');
-  return {
-    hardState: { term, votedFor: first, committed: payloads.length as LogIndex },
-    entries,
-    entry,
-  };
+  return { hardState: { term, votedFor: first, committed: payloads.length as LogIndex }, entries };
 }

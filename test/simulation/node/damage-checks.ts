@@ -1,5 +1,4 @@
 import type { PersistedReady } from '@metad/kv-store';
-import { RENEWAL_LEVEL } from '@metad/kv-store/internal';
 import { type NodeId, voters } from '@metad/raft-core';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
@@ -21,7 +20,7 @@ export class DamageChecks {
   readonly undetectable = new Set<number>();
   /** The entries that a node has applied after it had drifted. Only their answers may be wrong. */
   readonly drifted = new Set<number>();
-  /** The highest version that each node has served before it gave up its state, at a level that has renewals. */
+  /** The highest version that each node has served before it gave up its state. */
   readonly discardedVersions = new Map<NodeId, number>();
   /** The nodes that have hashed a flaw, by the index of the comparison and the id of the flaw. */
   readonly #holders = new Map<number, Map<number, Set<NodeId>>>();
@@ -171,8 +170,8 @@ export class DamageWatch implements StoreWatch {
   settingAside(reason: string, isOutvoted: boolean): void {
     const { id, process, checks } = this.#options;
     const status = this.#parts?.node.status();
-    const { version = 0, featureLevel = 0 } = this.#store?.state ?? {};
-    if (this.#store?.damage === null && featureLevel >= RENEWAL_LEVEL && process.isAlive)
+    const { version = 0 } = this.#store?.state ?? {};
+    if (this.#store?.damage === null && process.isAlive)
       checks.discardedVersions.set(id, Math.max(checks.discardedVersions.get(id) ?? 0, version));
     if (this.#store?.damage === null) this.#termAtDamage = status?.term ?? 0;
     if (isOutvoted) process.met('damage found by a comparison');

@@ -33,7 +33,6 @@ export interface NodeClusterOptions {
   /** Free space on a node's disk for snapshots. Default: unlimited. */
   readonly spareBytes?: (node: NodeId) => number;
   /** Default: 0, no limit. */
-  readonly maxStateBytes?: number;
   /** Whether the disk of a node has free space for entries. */
   readonly admitEntries?: (node: NodeId) => boolean;
   /** Default: 0, never. */
@@ -126,7 +125,6 @@ export class NodeCluster {
       node,
       transport: { snapshotChannel: (to) => this.#channel(id, to) },
       settings: this.#options.settings ?? LONG_LOG,
-      maxStateBytes: this.#options.maxStateBytes ?? 0,
       limits: { retryMs: 20, maxRetryMs: 20, compresses: false, ...this.#options.limits },
       tickMs: 20,
       logger,

@@ -13,7 +13,16 @@ import {
   type UndoCommand,
   type WriteCommand,
 } from './command.ts';
-import { COMMANDS, isAdminCommand, isRegistryCommand, standsAlone, WRITE_FORMATS } from './command-table.ts';
+import {
+  COMMANDS,
+  isAdminCommand,
+  isRegistryCommand,
+  levelOfFormat,
+  levelOfOperations,
+  standsAlone,
+  WRITE_FORMAT,
+  WRITE_FORMATS,
+} from './command-table.ts';
 import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import {
   CommandFormatError,
@@ -32,7 +41,6 @@ import type { TreeName } from './state-content.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
 import { WireError, WireReader } from './wire-reader.ts';
-import { levelOfFormat, levelOfOperations, levelOfWrite } from './write-level.ts';
 
 export { CommandFormatError };
 
@@ -48,7 +56,7 @@ export { CommandFormatError };
  */
 const FIRST_LEVEL_FORMAT = WRITE_FORMATS[FIRST_FEATURE_LEVEL];
 
-/** The first byte of a command outside a write: a LeaderCommand, and those of releases before 0.1.0. */
+/** The first byte of a command outside a write: a LeaderCommand, or any command in the logs from before release 0.1.0. */
 export const BARE_FORMAT = 1;
 
 /** How deep lists may be nested. */
@@ -66,12 +74,8 @@ function fieldsOffset(format: number): number {
 }
 
 /** Throws a CommandFormatError if `decodeCommand` would refuse the bytes. */
-export function encodeCommand(command: Command): Uint8Array;
-/** @deprecated Create writes with `writeOf`. `level` has no effect: use `commandForLevel`. */
-export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>, level?: number): Uint8Array;
-export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>): Uint8Array {
-  if (command.type === 'write')
-    return encodeWrite('undoBytes' in command ? command : { ...command, undoBytes: null });
+export function encodeCommand(command: Command): Uint8Array {
+  if (command.type === 'write') return encodeWrite(command);
   const fields = contentFields(command);
   // A command that no node can read must not get into the log.
   readContent(fields);
@@ -84,31 +88,10 @@ function encodeWrite(command: WriteCommand): Uint8Array {
   const fields = writeFields(command);
   // A command that no node can read must not get into the log.
   readWrite(command, fields);
-  const format = WRITE_FORMATS[levelOfWrite(command)];
-  const bytes = packPlain(fields, fieldsOffset(format));
-  bytes[0] = format;
+  const bytes = packPlain(fields, fieldsOffset(WRITE_FORMAT));
+  bytes[0] = WRITE_FORMAT;
   writeStamp(bytes, command);
   return bytes;
-}
-
-/**
- * Returns the bytes that the leader may propose while the cluster has this feature level, or null if the command needs
- * a higher level. Senders always encode the newest form. At the first level, a write is converted to that level's form.
- */
-export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
-  if (bytes[0] === BARE_FORMAT) {
-    const { type } = decodeCommand(bytes);
-    return (type === 'compareRows' || type === 'renewVersion') && level < COMMANDS[type].level ? null : bytes;
-  }
-  const needed = levelOfFormat(bytes[0]) ?? FIRST_FEATURE_LEVEL;
-  if (needed === FIRST_FEATURE_LEVEL || level >= needed) return bytes;
-  if (needed > UNDO_LEVEL) return null;
-  // The cluster is at the first level. The write can be encoded for that level, unless `UNDO_LEVEL` added one of its
-  // operations.
-  const command = decodeCommand(bytes);
-  const needsUndoLevel = ({ type }: Operations[number]) => COMMANDS[type].level === UNDO_LEVEL;
-  if (command.type !== 'write' || command.operations.some(needsUndoLevel)) return null;
-  return encodeCommand({ ...command, undoBytes: null });
 }
 
 /** Checks every field, because the bytes may come from the network. Throws a CommandFormatError. */
@@ -127,8 +110,8 @@ function decodeUntagged(bytes: Uint8Array): Command {
   const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
   if (write.isByAdmin && level < HOSTS_LEVEL)
     throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
-  // Only commands above `HOSTS_LEVEL` are checked against the format. Earlier releases accept commands of lower levels
-  // in any format, and all nodes must accept the same entries.
+  // Only commands above `HOSTS_LEVEL` are checked against the format. Stored logs may have commands of lower levels
+  // in any format.
   if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
     throw new CommandFormatError(`a write of format ${format} has a newer command than that format supports`);
   return write;
@@ -482,7 +465,10 @@ function onlyField(fields: readonly unknown[]): unknown {
   return fields[0];
 }
 
-/** The commands that follow the membership in the log of a new cluster. */
+/**
+ * The commands that follow the membership in the log of a new cluster. Do not change them: each voter writes these
+ * entries itself, and voters of two releases must write identical logs.
+ */
 export const FIRST_COMMANDS: readonly Uint8Array[] = [
   encodeCommand({ type: 'setFeatureLevel', level: UNDO_LEVEL }),
 ];

@@ -1,5 +1,5 @@
 import type { AdminCommand } from './admin.ts';
-import type { Command, ContentCommand, LeaderCommand, UndoCommand } from './command.ts';
+import type { Command, ContentCommand, LeaderCommand, Operations, UndoCommand } from './command.ts';
 import {
   BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
@@ -18,9 +18,9 @@ import {
 import type { RegistryCommand } from './registry.ts';
 
 /**
- * The first byte of an encoded write, by the feature level that the write needs (the number that says which commands
- * all members understand). A node stops at a format that it does not know, rather than misread it. The bytes 1 and 6
- * are taken: see `BARE_FORMAT` and `TAGGED_FORMAT`.
+ * The first byte of an encoded write, by the feature level that introduced it. Stored logs have all of these formats. A
+ * node stops at a format that it does not know, rather than misread it. The bytes 1 and 6 are taken: see `BARE_FORMAT`
+ * and `TAGGED_FORMAT`.
  */
 export const WRITE_FORMATS = {
   [FIRST_FEATURE_LEVEL]: 2,
@@ -33,6 +33,9 @@ export const WRITE_FORMATS = {
   [REATTACH_LEVEL]: 10,
 } as const;
 
+/** The format of every new write. */
+export const WRITE_FORMAT = WRITE_FORMATS[REATTACH_LEVEL];
+
 /** A feature level that has a write format. */
 export type WriteLevel = keyof typeof WRITE_FORMATS;
 
@@ -44,10 +47,7 @@ type CommandType = CodedCommand['type'];
 interface CommandRow<Type extends CommandType> {
   /** The opcode: the first field of the encoded command. Never change or reuse a code, because old logs are replayed. */
   readonly code: number;
-  /**
-   * The first feature level that has the command. With too low a level here, the command would reach nodes that can't
-   * read it, and they would stop. Some content needs a higher level than its command: see `levelOfWrite`.
-   */
+  /** The first feature level that has the command. The decoder refuses the command in the format of a lower level. */
   readonly level: Type extends LeaderCommand['type'] ? number : WriteLevel;
   /** Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts or admin-codec.ts. */
   readonly family: FamilyOf<Type>;
@@ -103,6 +103,25 @@ export const COMMANDS = {
   enrollHost: { code: 54, level: ENROLLMENT_LEVEL, family: 'registry', isAlone: false, grows: true },
   reattachHost: { code: 55, level: REATTACH_LEVEL, family: 'registry', isAlone: false, grows: true },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
+
+const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
+  Object.entries(WRITE_FORMATS).map(([level, format]) => [format, Number(level)]),
+);
+
+/** The feature level that introduced this first byte of a write; undefined if the byte is not a write format. */
+export function levelOfFormat(format: number | undefined): number | undefined {
+  return LEVEL_BY_FORMAT.get(format);
+}
+
+/** The highest level that `COMMANDS` gives to any of the operations. */
+export function levelOfOperations(operations: Operations): WriteLevel {
+  let highest: WriteLevel = FIRST_FEATURE_LEVEL;
+  for (const { type } of operations) {
+    const { level } = COMMANDS[type];
+    if (level > highest) highest = level;
+  }
+  return highest;
+}
 
 /** The commands whose row has `isAlone`. */
 type LoneCommand = Extract<

@@ -99,8 +99,8 @@ export interface WriteCommand {
   readonly idempotencyKey: string;
   /**
    * Maximum size of all replaced values that the state keeps for undo, in bytes; 0 means that no old values of this
-   * write are kept. Unlimited until the leader stamps it, together with the time. null at the first feature level:
-   * replaced values are only in the history, as in release 0.1.0.
+   * write are kept. Unlimited until the leader stamps it, together with the time. null only in the logs of release
+   * 0.1.0, where replaced values are only in the history.
    */
   readonly undoBytes: number | null;
   /**

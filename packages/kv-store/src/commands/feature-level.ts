@@ -1,7 +1,7 @@
 /*
- * Nodes of several releases share one log during an upgrade. The feature level in the state says what all members
+ * Nodes of two releases share one log during an upgrade. The feature level in the state says what all members
  * understand. It is the same on every node at the same entry, and never decreases. Each constant below names the first
- * level with a feature, so several have the same number.
+ * level with a feature, so several have the same number. The levels below `MIN_FEATURE_LEVEL` concern stored data only.
  *
  * Old logs are replayed, and must always produce the same rows. So an old command gets a new effect only from a new
  * level on, or in a new format. state-machine.first-level.test.ts checks this for level 1.
@@ -12,7 +12,7 @@ export const FIRST_FEATURE_LEVEL = 1;
 
 /**
  * Adds undo, settings such as credentials, and `WriteCommand.undoBytes`. The first entries of every new cluster raise
- * it to this level, which is safe because only releases that know this level can bootstrap a cluster together.
+ * it to this level: see `FIRST_COMMANDS`.
  */
 export const UNDO_LEVEL = 2;
 

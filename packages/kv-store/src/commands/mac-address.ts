@@ -39,7 +39,7 @@ export function byKind(clients: readonly string[]): AddressesByKind {
 
 /**
  * Puts clients into the order of `HostRecord.addresses`: the IP addresses first. A host shows the mapping and rules of
- * its first address, and that address must be visible to older programs.
+ * its first address, and that address must be visible to a program that reads only `addresses`.
  */
 export function inHostOrder(clients: readonly string[]): readonly string[] {
   const { addresses, macs } = byKind(clients);
@@ -54,10 +54,7 @@ export function allAddressesOf(host: {
   return host.macs === undefined ? host.addresses : [...host.addresses, ...host.macs];
 }
 
-/**
- * The members `addresses` and `macs` of a host's document. Programs up to release 0.5.0 refuse a MAC address in
- * `addresses`. An empty `macs` is left out, so that the document can be written back to a node of such a release.
- */
+/** The members `addresses` and `macs` of a host's document. An empty `macs` is left out. */
 export function addressMembers(clients: readonly string[]): {
   readonly addresses: readonly string[];
   readonly macs?: readonly string[];

@@ -1,6 +1,7 @@
 // A profile is a set of boot files and data that many hosts share. It is stored once: a host has only the names of its
 // profiles, and each read derives the rest from that list. The tools use this module too, also in a browser.
 
+import type { Operations } from './command.ts';
 import { isAtOrBelow } from './path.ts';
 import { dataPathOf } from './registry.ts';
 
@@ -92,4 +93,10 @@ export function winningFiles<File extends { readonly name: string }>(
       else slots.set(slot, [{ ...file, owner }]);
     }
   return [...slots.values()].flat().sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
+}
+
+/** Whether the operation changes a profile, or a host's list of profiles. */
+export function namesProfile(operation: Operations[number]): boolean {
+  if (operation.type === 'putHost') return operation.profiles !== undefined;
+  return operation.type === 'putProfile' || operation.type === 'deleteProfile';
 }

@@ -45,8 +45,8 @@ export function registryFields(command: RegistryCommand): Plain[] {
         session,
         identity,
       } = command;
-      // Later feature levels have added these parts. Undefined ones at the end are left out, so that older nodes can
-      // read a command that does not use them.
+      // Later feature levels have added these parts. Undefined ones at the end are left out, so that a command that does
+      // not use them has the same bytes as in stored logs.
       const laterParts = [
         command.macs,
         command.texts?.flat(),
@@ -245,8 +245,7 @@ function readLaterParts(
   const readLater = <T>(read: (part: unknown) => T): T | undefined => {
     if (!hasMore()) return undefined;
     const part = readPart(next(), read);
-    // The encoder leaves out an undefined part at the end. An older node would refuse it as an extra field, and all
-    // nodes must accept the same commands.
+    // The encoder leaves out an undefined part at the end. Equal commands must have equal bytes.
     if (part === undefined && !hasMore())
       throw new CommandFormatError(
         'a putHost command must omit its last optional field if that field has no value',

@@ -22,11 +22,6 @@ export interface SnapshotPlan extends SnapshotOrigin {
   /** The new snapshot. An existing file is replaced. */
   readonly to: string;
   /**
-   * Whether tables of the old layout get the new one (see table-layout.ts). That can take twice the disk space.
-   * @internal
-   */
-  readonly converts?: boolean;
-  /**
    * Whether the copy will replace its source. Its pages are then checked too.
    * @internal
    */
@@ -100,7 +95,7 @@ const chunkRows = 500;
  * Copies all rows into tables that are created from this release's definitions, in the order of their keys. So the new
  * file has no free pages.
  */
-function copyState({ stateFile, to, converts, salvages = false }: SnapshotPlan, rest: () => void): void {
+function copyState({ stateFile, to, salvages = false }: SnapshotPlan, rest: () => void): void {
   // Created here, because SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
@@ -116,7 +111,7 @@ function copyState({ stateFile, to, converts, salvages = false }: SnapshotPlan, 
     const sync = gradualSync(handle);
     db.transaction(() => {
       checkSource(db, stateFile, { salvages });
-      const keptOld = converts ? [] : tablesInOldLayout(db, 'source');
+      const keptOld = tablesInOldLayout(db, 'source');
       for (const [name, sql] of ownDefinitions(db, STATE_FORMAT, 'source')) {
         db.exec(keptOld.includes(name) ? `${sql}, WITHOUT ROWID` : sql);
         if (salvages) namingFile(stateFile, () => salvageTable(db, name), SOURCE_FORMAT.advice);

@@ -14,6 +14,8 @@ import {
 } from '../apply/tables/position.ts';
 import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
+import { WRITE_FORMAT } from '../commands/command-table.ts';
+import { MIN_FEATURE_LEVEL, REATTACH_LEVEL } from '../commands/feature-level.ts';
 import { readCommand } from './entry-command.ts';
 import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
 
@@ -93,6 +95,11 @@ export class BatchApplier {
       rowsLeft -= rows;
       if (rowsLeft < 0) break;
       const command = measured ?? readCommand(entry, position, this.#file);
+      if (isAheadOfLevel(entry, position)) {
+        const rise = this.#commands.apply({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }, position);
+        changes.push(...rise.changes);
+        position = { ...position, ...rise.updates };
+      }
       const effect =
         command === null
           ? this.#applyWithoutCommand(entry, position)
@@ -114,4 +121,13 @@ export class BatchApplier {
       ? this.#commands.applyMembership(payload.membership, before)
       : { result: { type: 'applied', version: before.version }, changes: [], updates: {} };
   }
+}
+
+/**
+ * Whether the entry is a write in the current format, and the state is below the level that introduced that format. No
+ * leader appends such an entry, so it comes from a program that uses this package without a cluster. The write then
+ * raises the level itself, because the rules for old logs would give it a wrong result.
+ */
+function isAheadOfLevel({ payload }: Entry, { featureLevel }: Position): boolean {
+  return featureLevel < REATTACH_LEVEL && payload.type === 'command' && payload.data[0] === WRITE_FORMAT;
 }

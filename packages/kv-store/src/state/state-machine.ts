@@ -19,7 +19,6 @@ import {
   STATE_FORMAT,
   STATE_WORKER_CONNECTION,
 } from '../apply/tables/state-schema.ts';
-import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { ERASED_SETTING } from '../commands/admin.ts';
 import type { WriteCommand, WriteResult } from '../commands/command.ts';
 import { decodeCommand, isSlowToDecode } from '../commands/command-codec.ts';
@@ -56,11 +55,6 @@ export class StateMachine {
   #used: { readonly index: number; readonly bytes: number } | null = null;
   /** Null in a worker, because closing a second handle would release the whole process's locks on the index. */
   readonly #walIndexHandle: number | null;
-  /**
-   * Whether the file had a table of the old layout (see table-layout.ts) when it was opened. If not, it never gets one.
-   * @internal
-   */
-  readonly hasOldLayout: boolean;
   /**
    * See `watchDatabase`.
    * @internal
@@ -102,7 +96,6 @@ export class StateMachine {
     this.checkpoints = new StateCheckpoints(file, db, this.#error);
     this.writeLock = new WriteLock(file, db, this.#largeJobs, this.checkpoints);
     this.#size = new DatabaseSize(file, db);
-    this.hasOldLayout = tablesInOldLayout(db).length > 0;
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
     this.#walIndexHandle = isInWorker ? null : reserveWalIndex(file);
   }
@@ -349,11 +342,6 @@ export class StateMachine {
   /** From now on a worker thread runs the checkpoints, and this thread waits neither for their syncs nor for a lock. */
   startCheckpoints(): void {
     this.checkpoints.useWorker();
-  }
-
-  /** @deprecated Use `moveLog`. This runs a checkpoint whatever the number of pages. */
-  checkpointBeyond(_pages: number): void {
-    this.moveLog();
   }
 
   /**

@@ -10,6 +10,7 @@ import {
   stampWrite,
 } from '../../src/commands/command-codec.ts';
 import { type Plain, packPlain, unpackPlain } from '../../src/commands/message-pack.ts';
+import { encodeOldCommand } from '../support/old-commands.ts';
 
 /** Lengths on both sides of each change of a header, and of msgpackr's switch to native code at 64. */
 const LENGTHS = [0, 1, 15, 16, 31, 32, 63, 64, 255, 256, 65_535, 65_536];
@@ -39,7 +40,7 @@ test.for<[string, string, Command[]]>([
     [1, 31, 32, 63, 64, 127].map((level) => ({ type: 'setFeatureLevel', level })),
   ],
 ])('%s have the bytes of release 0.2.0', ([, hash, commands]) => {
-  const encoded = commands.map(encodeCommand);
+  const encoded = commands.map(encodeOldCommand);
   expect(createHash('sha256').update(Buffer.concat(encoded)).digest('hex').slice(0, 24)).toBe(hash);
   expect(encoded.map(decodeCommand)).toEqual(commands);
 });

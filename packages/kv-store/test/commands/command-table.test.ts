@@ -1,20 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { type Command, type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
-import {
-  BARE_FORMAT,
-  commandForLevel,
-  decodeCommand,
-  encodeCommand,
-} from '../../src/commands/command-codec.ts';
+import { type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
+import { BARE_FORMAT, decodeCommand, encodeCommand } from '../../src/commands/command-codec.ts';
 import {
   COMMANDS,
   type CodedCommand,
   mayGrowState,
   WRITE_FORMATS,
 } from '../../src/commands/command-table.ts';
-import { MAX_FEATURE_LEVEL } from '../../src/commands/feature-level.ts';
 import { TAGGED_FORMAT } from '../../src/commands/tag.ts';
 import { version } from '../../src/commands/version.ts';
+import { encodeAtLevel } from '../support/old-commands.ts';
 
 type Operation = Operations[number];
 
@@ -116,15 +111,8 @@ const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operati
   ],
 };
 
-const LEVELS = Array.from({ length: MAX_FEATURE_LEVEL }, (_, below) => below + 1);
-
 function writeWith(...operations: Operation[]) {
   return writeOf(operations as Operations);
-}
-
-/** The levels at which the leader proposes the command. */
-function levelsThatAllow(command: Command): number[] {
-  return LEVELS.filter((level) => commandForLevel(encodeCommand(command), level) !== null);
 }
 
 test('no two commands have the same code, and no two formats the same byte', () => {
@@ -142,23 +130,23 @@ describe.for(types)('%s', (type) => {
   const [example, code, level, format, ...traits] = EXPECTED[type];
   const write = writeWith(example);
 
-  test('is refused below its level, and allowed from there on', () => {
-    expect(LEVELS).toContain(level);
-    expect(levelsThatAllow(write)).toEqual(LEVELS.filter((one) => one >= level));
+  test('is written in format 10', () => {
+    const bytes = encodeCommand(write);
+    expect([bytes[0], decodeCommand(bytes)]).toEqual([10, write]);
   });
 
-  test('has its code, in the format of its level', () => {
-    const bytes = commandForLevel(encodeCommand(write), level) ?? expect.unreachable();
+  test('has its code, and is read in the format of its level', () => {
+    const bytes = encodeAtLevel(write, level) ?? expect.unreachable();
     // The stamp, then six bytes: the list of fields, the author, the key, the preconditions, and two list headers.
     const codeOffset = (level === 1 ? 9 : 17) + 6;
     expect([bytes[0], bytes[codeOffset]]).toEqual([format, code]);
     expect(decodeCommand(bytes)).toEqual({ ...write, ...(level === 1 && { undoBytes: null }) });
   });
 
-  test('shares a write only if it need not be alone, and gives the write its level', () => {
+  test('shares a write only if it need not be alone', () => {
     const shared = writeWith(EXPECTED.merge[0], example);
     if (traits.includes('alone')) expect(() => encodeCommand(shared)).toThrow(/only operation|"type":"undo"/);
-    else expect(levelsThatAllow(shared)).toEqual(levelsThatAllow(write));
+    else expect(decodeCommand(encodeCommand(shared))).toEqual(shared);
   });
 
   test('is read in an older format only if it is of level 3 or below', () => {
@@ -174,33 +162,27 @@ describe.for(types)('%s', (type) => {
   });
 });
 
-test.for([null, 300])(
-  'compareRows that trusts %s needs level 6, has its code, and is no part of a write',
-  (trusted) => {
-    const command = { type: 'compareRows', trusted } as const;
-    const bytes = encodeCommand(command);
-    expect(Buffer.from(bytes).toString('hex')).toBe(trusted === null ? '019209a0' : '019209a3333030');
-    expect(decodeCommand(bytes)).toEqual(command);
-    expect(levelsThatAllow(command)).toEqual(LEVELS.filter((level) => level >= 6));
-    expect(mayGrowState(command)).toBe(false);
-    expect(() => encodeCommand(writeWith(command as never))).toThrow(
-      /a write cannot start a consistency check/,
-    );
-    expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
-  },
-);
+test.for([null, 300])('compareRows that trusts %s has its code, and is no part of a write', (trusted) => {
+  const command = { type: 'compareRows', trusted } as const;
+  const bytes = encodeCommand(command);
+  expect(Buffer.from(bytes).toString('hex')).toBe(trusted === null ? '019209a0' : '019209a3333030');
+  expect(decodeCommand(bytes)).toEqual(command);
+  expect(mayGrowState(command)).toBe(false);
+  expect(() => encodeCommand(writeWith(command as never))).toThrow(
+    /a write cannot start a consistency check/,
+  );
+  expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
+});
 
-test('an enrollment with a proof needs level 8', () => {
+test('an enrollment with a proof is read as it was written', () => {
   const write = writeWith({ ...EXPECTED.enrollHost[0], proof: 'p' });
-  expect(levelsThatAllow(write)).toEqual(LEVELS.filter((level) => level >= 8));
   expect(decodeCommand(encodeCommand(write))).toEqual(write);
 });
 
-test('renewVersion needs level 7, has its code, and is no part of a write', () => {
+test('renewVersion has its code, and is no part of a write', () => {
   const command = { type: 'renewVersion' } as const;
   expect([...encodeCommand(command)]).toEqual([1, 0x91, 10]);
   expect(decodeCommand(encodeCommand(command))).toEqual(command);
-  expect(levelsThatAllow(command)).toEqual(LEVELS.filter((level) => level >= 7));
   expect(() => encodeCommand(writeWith(command as never))).toThrow(
     /a write cannot contain a renewVersion command/,
   );
@@ -209,10 +191,9 @@ test('renewVersion needs level 7, has its code, and is no part of a write', () =
   );
 });
 
-test('setFeatureLevel has its code outside a write, is allowed at every level, and needs no quota', () => {
+test('setFeatureLevel has its code outside a write, and needs no quota', () => {
   const command = { type: 'setFeatureLevel', level: 2 } as const;
   expect([...encodeCommand(command)]).toEqual([1, 0x92, 7, 2]);
-  expect(levelsThatAllow(command)).toEqual(LEVELS);
   expect(mayGrowState(command)).toBe(false);
 });
 
@@ -220,22 +201,4 @@ test('the removal of a range needs no quota, unless its write also adds somethin
   const removal: ContentCommand = { type: 'setRange', name: '10.0.0.0/8', grant: null };
   expect(mayGrowState(writeOf([removal]))).toBe(false);
   expect(mayGrowState(writeOf([removal, EXPECTED.merge[0]]))).toBe(true);
-});
-
-test.for([
-  ['the mark of an admin', writeOf([], { isByAdmin: true })],
-  [
-    'a precondition on rules',
-    writeOf([], { preconditions: [{ type: 'absent', tree: 'rules', path: '/a' }] }),
-  ],
-  [
-    'a precondition on a network',
-    writeOf([], { preconditions: [{ type: 'absent', tree: 'mapping', path: '/@red' }] }),
-  ],
-  ['rules in a network', writeWith({ type: 'setRules', rules: [['::1@red', []]] })],
-  ['a mapping in a network', writeWith({ type: 'merge', tree: 'mapping', leaves: [['/::1@red/a', '/a']] })],
-  ['layers', writeWith({ type: 'merge', tree: 'mapping', leaves: [['/::1/a', '["/a","/b"]']] })],
-] as const)('a write with %s needs level 3, although its commands are older', ([, write]) => {
-  expect(encodeCommand(write)[0]).toBe(4);
-  expect(levelsThatAllow(write)).toEqual(LEVELS.filter((one) => one >= 3));
 });

@@ -2,14 +2,8 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { writeOf } from '../../src/commands/command.ts';
-import {
-  commandForLevel,
-  decodeCommand,
-  encodeCommand,
-  stampWrite,
-} from '../../src/commands/command-codec.ts';
+import { decodeCommand, encodeCommand, stampWrite } from '../../src/commands/command-codec.ts';
 import { MAX_FEATURE_LEVEL } from '../../src/commands/feature-level.ts';
-import { version } from '../../src/commands/version.ts';
 import { restoreBackup } from '../../src/restore.ts';
 import { sealSnapshot, verifyBackup } from '../../src/snapshots/snapshot-manifest.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
@@ -24,6 +18,7 @@ import {
   temporaryDirectory,
   writeCommands,
 } from '../support/fixtures.ts';
+import { encodeAtLevel } from '../support/old-commands.ts';
 import { createOldState } from '../support/old-states.ts';
 
 // This file tests a release that knows the feature levels 1 to 3.
@@ -134,15 +129,9 @@ test('the command can be decoded, and invalid levels are refused', () => {
   }
 });
 
-test('at the first level a write has the form of release 0.1.0, and newer commands are refused', () => {
-  const write = encodeCommand(writeOf([put('/a', '1')], { author: 'me' }));
-  expect(commandForLevel(write, 2)).toBe(write);
-  const first = commandForLevel(write, 1) ?? expect.unreachable();
-  expect(decodeCommand(first)).toEqual({ ...writeOf([put('/a', '1')], { author: 'me' }), undoBytes: null });
-  expect(commandForLevel(first, 1)).toBe(first);
+test('a write in the format of release 0.1.0 has no undo budget', () => {
+  const write = writeOf([put('/a', '1')], { author: 'me' });
+  const first = encodeAtLevel(write, 1) ?? expect.unreachable();
   stampWrite(first, { time: 5, undoBytes: 7 });
-  expect(decodeCommand(first)).toMatchObject({ time: 5, undoBytes: null });
-  const settings = writeOf([{ type: 'setSettings', settings: [['a', 'b']] }]);
-  const undo = writeOf([{ type: 'undo', version: version(1), overwrites: false, exposes: false }]);
-  for (const newer of [settings, undo]) expect(commandForLevel(encodeCommand(newer), 1)).toBeNull();
+  expect(decodeCommand(first)).toEqual({ ...write, time: 5, undoBytes: null });
 });

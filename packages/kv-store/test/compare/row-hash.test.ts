@@ -12,7 +12,7 @@ import { restoreBackup } from '../../src/restore.ts';
 import { buildSnapshot } from '../../src/snapshots/build-snapshot.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { applyCommands, dump, hashOf, membershipOf, put, temporaryDirectory } from '../support/fixtures.ts';
-import { giveOldLayout } from '../support/old-states.ts';
+import { giveNewLayout, giveOldLayout } from '../support/old-states.ts';
 import { applyRandomLog, SMALL_LIMITS, seeded } from '../support/random-log.ts';
 
 const newFile = () => join(temporaryDirectory(), 'state.db');
@@ -35,7 +35,8 @@ function withDatabase<T>(file: string, use: (db: Database.Database) => T): T {
 
 function snapshotOf(stateFile: string, converts = false): string {
   const to = newFile();
-  buildSnapshot({ stateFile, to, cluster: null, converts });
+  buildSnapshot({ stateFile, to, cluster: null });
+  if (converts) giveNewLayout(to);
   return to;
 }
 

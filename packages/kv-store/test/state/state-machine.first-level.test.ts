@@ -9,10 +9,10 @@ import {
   type WriteCommand,
   writeOf,
 } from '../../src/commands/command.ts';
-import { encodeCommand } from '../../src/commands/command-codec.ts';
 import { version } from '../../src/commands/version.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { temporaryDirectory } from '../support/fixtures.ts';
+import { encodeOldCommand } from '../support/old-commands.ts';
 
 /** A generator of the same numbers in every run. */
 function* numbers(): Generator<number, never> {
@@ -84,7 +84,7 @@ function write(index: number): WriteCommand {
 }
 
 /** Every third write comes twice. */
-const WRITES = Array.from({ length: 1000 }, (_, i) => encodeCommand(write(i))).flatMap((bytes, i) =>
+const WRITES = Array.from({ length: 1000 }, (_, i) => encodeOldCommand(write(i))).flatMap((bytes, i) =>
   i % 3 === 0 ? [bytes, bytes] : [bytes],
 );
 

@@ -13,7 +13,6 @@ import {
   type WriteCommand,
   writeOf,
 } from '../../src/commands/command.ts';
-import { encodeCommand } from '../../src/commands/command-codec.ts';
 import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { hashState } from '../../src/compare/row-hash.ts';
@@ -23,6 +22,7 @@ import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import type { StateView } from '../../src/state/state-view.ts';
 import { type PersistedReady, Store, type StoreOptions } from '../../src/store.ts';
+import { encodeOldCommand } from './old-commands.ts';
 
 /** An empty directory, which is removed after the test. */
 export function temporaryDirectory(): string {
@@ -65,9 +65,9 @@ export function commandEntry(index: number, command: Command, entryTerm = 1): En
   return bareEntry(index, { ...write, time: 1_000_000 + index }, entryTerm);
 }
 
-/** An entry with the command itself: release 0.1 wrote content commands without a write. */
+/** An entry with the command itself. A write has its oldest format, so that it does not raise the state's level. */
 export function bareEntry(index: number, command: Command, entryTerm = 1): Entry {
-  return entry(index, { type: 'command', data: encodeCommand(command) }, entryTerm);
+  return entry(index, { type: 'command', data: encodeOldCommand(command) }, entryTerm);
 }
 
 export function membershipOf(...voters: number[]): Membership {

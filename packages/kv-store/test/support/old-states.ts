@@ -1,4 +1,5 @@
 import Database from 'better-sqlite3';
+import { convertLayout } from '../../src/apply/tables/table-layout.ts';
 
 /** The tables of earlier releases. Never change them, as there are files with them. */
 function tree(name: string): string {
@@ -43,5 +44,12 @@ export function giveOldLayout(file: string): void {
     db.exec(`ALTER TABLE ${name} RENAME TO moved; ${sql}, WITHOUT ROWID;
       INSERT INTO ${name} SELECT * FROM moved; DROP TABLE moved`);
   }
+  db.close();
+}
+
+/** Converts the tables of a closed state or a snapshot, as a restore does. */
+export function giveNewLayout(file: string): void {
+  const db = new Database(file, { fileMustExist: true });
+  convertLayout(db);
   db.close();
 }

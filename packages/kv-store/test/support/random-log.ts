@@ -3,13 +3,13 @@ import Database from 'better-sqlite3';
 import type { StateLimits } from '../../src/apply/command-applier.ts';
 import { RegistryView } from '../../src/apply/hosts/registry-view.ts';
 import { type Command, type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
-import { commandForLevel, encodeCommand } from '../../src/commands/command-codec.ts';
 import { MACS_LEVEL } from '../../src/commands/feature-level.ts';
 import type { Grant } from '../../src/commands/registry.ts';
 import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { entry } from './fixtures.ts';
+import { encodeAtLevel } from './old-commands.ts';
 
 /** With these limits a short log has large deletions, trims its history and requests, and leaves rows to purge. */
 export const SMALL_LIMITS: StateLimits = {
@@ -111,7 +111,7 @@ class RandomEntries {
   }
 
   #entryOf(command: Command): Entry | null {
-    const data = commandForLevel(encodeCommand(command), this.#state.featureLevel);
+    const data = encodeAtLevel(command, this.#state.featureLevel);
     return data && entry(this.#state.applied.index + 1, { type: 'command', data });
   }
 

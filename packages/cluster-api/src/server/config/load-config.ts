@@ -7,7 +7,6 @@ import { describeLiteralPaths, describeMissingUnits } from './likely-mistakes.ts
 import type { NodeConfig } from './node-config.ts';
 import { checkOriginal } from './original-metad.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
-import { addSingleTokens } from './single-tokens.ts';
 import { didYouMean, type GivenValue, type SettingsSource } from './source.ts';
 
 /** The result of `loadConfig`: a valid configuration, or a text to print before the process exits. */
@@ -74,7 +73,7 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
       ...refusal(errors, warnings),
       trust: { clusterTokens, manageTokens, neutronSecrets, ca: tls.ca },
     };
-  return { type: 'config', config: addSingleTokens(checked.config), warnings, isCheck: flags.check };
+  return { type: 'config', config: checked.config, warnings, isCheck: flags.check };
 }
 
 /** Returns the path of the configuration file, or '' if there is none. */

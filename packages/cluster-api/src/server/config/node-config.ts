@@ -79,10 +79,6 @@ export interface NodeConfig {
   readonly clusterTokens: readonly string[];
   /** The tokens that the manage port accepts. Empty: no token is needed. */
   readonly manageTokens: readonly string[];
-  /** @deprecated Use `clusterTokens`. */
-  readonly clusterToken?: string | null;
-  /** @deprecated Use `manageTokens`. */
-  readonly manageToken?: string | null;
   /**
    * The secrets with which OpenStack's metadata proxy may sign instance ids. Empty or absent: no signed instance id is
    * accepted.

@@ -6,7 +6,6 @@ import { sampleExpiries } from '../api/ports/metrics.ts';
 import type { ReloadedSettings } from '../api/worker/messages.ts';
 import { cacheSizes } from '../config/cache-sizes.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { withTokenLists } from '../config/single-tokens.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
@@ -84,9 +83,12 @@ export class Daemon {
     const options = {
       signal: new AbortController().signal,
       ...given,
-      config: withLearnerId(withTokenLists(given.config)),
+      config: withLearnerId(given.config),
     };
     const { config, onFault } = options;
+    // If these fields were ignored, the node would serve its ports without authentication.
+    if ('manageToken' in config || 'clusterToken' in config)
+      throw new TypeError('a NodeConfig has its tokens in the lists manageTokens and clusterTokens');
     refuseQuarantined(config.dataDir);
     const credentials = new ClusterCredentials(config);
     const ports = await NodePorts.open({ config, credentials, onFault });

@@ -1,5 +1,4 @@
 import { StateDatabase, type Store } from '@metad/kv-store';
-import { DIGEST_VERSIONS_LEVEL } from '@metad/kv-store/internal';
 import { LostCommitError, logIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
@@ -356,7 +355,6 @@ export class NodeParts {
       checks: this.dataChecks,
       settings: config.snapshots,
       syncMs: () => this.#delayMeter.delays.disk,
-      maxStateBytes: config.limits.maxStateBytes,
       tickMs: config.heartbeatIntervalMs,
       logger,
       metrics: this.metrics,
@@ -371,7 +369,7 @@ export class NodeParts {
       current: () => ({
         index: this.store.damage === null ? this.store.state.applied.index : logIndex(0),
         digest: this.store.state.digest,
-        ...(this.store.state.featureLevel >= DIGEST_VERSIONS_LEVEL && { version: this.store.state.version }),
+        version: this.store.state.version,
       }),
       send: (marks) => this.peerDisks.wrapTransport(this.transport).sendDigests(marks),
       onMismatch: (peer) => this.metrics.digestMismatches.inc({ peer: String(peer) }),

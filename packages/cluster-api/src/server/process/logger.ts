@@ -14,11 +14,6 @@ export interface LogOutput {
   readonly stream: DestinationStream;
 }
 
-interface PrettyOutput extends Pick<LogOutput, 'stream'> {
-  /** @deprecated Use `format`. */
-  readonly pretty: boolean;
-}
-
 const STYLE = { colorize: true, translateTime: 'SYS:HH:MM:ss.l', ignore: 'node', singleLine: true };
 const STDOUT = 1;
 
@@ -40,9 +35,8 @@ const REDACTED_PATHS = [...SECRETS, ...SECRETS.map((name) => `*.${name}`), '*.he
  */
 export function createLogger(
   config: { readonly id: number; readonly logLevel: Level },
-  output: LogOutput | PrettyOutput = { format: formatOf(isatty(STDOUT)), stream: logStream() },
+  { format, stream }: LogOutput = { format: formatOf(isatty(STDOUT)), stream: logStream() },
 ): Logger {
-  const format = 'format' in output ? output.format : formatOf(output.pretty);
   return pino(
     {
       level: config.logLevel,
@@ -52,7 +46,7 @@ export function createLogger(
       redact: { paths: REDACTED_PATHS, censor: '[redacted]' },
       hooks: { streamWrite: rememberLine },
     },
-    format === null ? output.stream : formatted(format, output.stream),
+    format === null ? stream : formatted(format, stream),
   );
 }
 

@@ -23,7 +23,7 @@ export function isUnset(value: unknown): boolean {
 
 /**
  * Returns `value`, with the `holdUnregistered` of `before` if `value` omits it. No other setting is carried over. Below
- * `HOLD_LEVEL` no value has that setting, so older nodes store the same text.
+ * `HOLD_LEVEL` no value has that setting, so old logs produce the same text.
  */
 function keepingHold(value: string, before: string | null): string {
   if (![value, before].some((text) => text?.includes('"holdUnregistered"'))) return value;

@@ -17,7 +17,7 @@ import { mapsSeed } from './registry-view.ts';
  * - Its changes of access come from its operations, not from the history (`VersionEffects.accessChangesBy`).
  * - If its data fill the empty branches of its hosts, its preview comes from the plan too (`planPreview`).
  *
- * The rows must equal those of the general code, which older releases run for the same entry. That includes the order
+ * The rows must equal those of the general code, which may apply the same entry on another node. That includes the order
  * of the records in the history. The tests of this file compare the two code paths, and so does a test of metad-api.
  */
 

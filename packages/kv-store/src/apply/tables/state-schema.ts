@@ -96,8 +96,8 @@ const REGISTRY_TABLE = `
 `;
 
 /**
- * The replicated state. All nodes that have applied the same entries have the same rows. At the first feature level,
- * this also holds for nodes of release 0.1.0, which do not have the tables in `additions`. Here `version` is the number
+ * The replicated state. All nodes that have applied the same entries have the same rows. Files of release 0.1.0 do not
+ * have the tables in `additions`. Here `version` is the number
  * of the file format; the columns named `version` have versions of the state.
  */
 export const STATE_FORMAT: FileFormat = {

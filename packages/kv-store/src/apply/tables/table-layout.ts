@@ -1,15 +1,14 @@
 import type Database from 'better-sqlite3';
+import { ownDefinitions } from '../../files/schema.ts';
+import { STATE_FORMAT } from './state-schema.ts';
 
 /*
- * Releases up to 0.3.0 keep values in tables WITHOUT ROWID. There the whole row is the key of the B-tree, so a search
- * loads each large value that it passes. In the new layout a table has row ids, and its keys are in an index. That
- * stores each key twice, and costs a second lookup for each row that is read. A side table for large values is not an
- * option: 0.3.0 would ignore it and serve wrong values, and the digests would not show that.
+ * The files of releases up to 0.3.0 keep values in tables WITHOUT ROWID. There the whole row is the key of the B-tree, so
+ * a search loads each large value that it passes. In the new layout a table has row ids, and its keys are in an index.
+ * That stores each key twice, and costs a second lookup for each row that is read.
  *
- * The layout is not part of the format. Every release can use both layouts, also mixed in one file, and a large
- * deletion by an old release recreates `data` in the old layout. So a node converts its state whenever it finds an old
- * table: after an upgrade, a snapshot or a restore. It does so with a StateCopy. All other copies keep the layout, so
- * they need no more disk space than their state.
+ * The layout is not part of the format: a node can use both layouts, also mixed in one file. Only a restore converts
+ * the tables. Snapshots and backups keep the layout, so they need no more disk space than their state.
  */
 
 /**
@@ -25,4 +24,17 @@ export function tablesInOldLayout(db: Database.Database, schema = 'main'): strin
     .pluck()
     .all(schema)
     .filter((name) => !MAPPING_TABLE.test(name));
+}
+
+/** Gives all tables the new layout, which can take twice the space. Nothing else may have the file open. */
+export function convertLayout(db: Database.Database): void {
+  const old = tablesInOldLayout(db);
+  const columnsOf = db
+    .prepare<[string], string>('SELECT group_concat(name) FROM pragma_table_info(?)')
+    .pluck();
+  for (const [name, sql] of ownDefinitions(db, STATE_FORMAT)) {
+    if (!old.includes(name)) continue;
+    db.exec(`ALTER TABLE ${name} RENAME TO unconverted; ${sql}`);
+    db.exec(`INSERT INTO ${name} SELECT ${columnsOf.get(name)} FROM unconverted; DROP TABLE unconverted`);
+  }
 }

@@ -5,7 +5,7 @@ import { assert, expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type ContentCommand, type Operations, writeOf } from '../../../src/commands/command.ts';
-import { commandForLevel, decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
+import { decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
 import { MACS_LEVEL, MERGE_LEVEL, PROFILES_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { Binding, HostRecord } from '../../../src/commands/registry.ts';
 import { version } from '../../../src/commands/version.ts';
@@ -228,38 +228,13 @@ test.for([3, 4, 5, 6, 7, 8])(
 );
 
 test.for<ContentCommand>([
-  { type: 'deleteHost', name: 'a' },
-  { type: 'setRules', rules: [['::1@red', []]] },
-  { type: 'merge', tree: 'mapping', leaves: [['/::1@red/a', '/a']] },
-  { type: 'merge', tree: 'mapping', leaves: [['/::1/a', '["/a","/b"]']] },
-])('%j needs feature level 3', (command) => {
-  const bytes = encodeCommand(writeOf([command]));
-  expect([1, 2, 3].map((level) => commandForLevel(bytes, level))).toEqual([null, null, bytes]);
-});
-
-test('the grant for a next address needs feature level 4', () => {
-  const grant = { mapping: [], rules: null };
-  const bytes = encodeCommand(writeOf([{ type: 'setNextGrant', name: 'a', network: 'red', grant }]));
-  expect([3, 4].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
-  expect(() => decodeCommand(bytes.with(0, 4))).toThrow(/format 4 has a newer command/);
-});
-
-test.for<ContentCommand>([
   { type: 'putHost', name: 'a', creates: true, takesOver: false, macs: [] },
   { type: 'bindAddress', name: 'a', address: '52:54:00:00:00:01', takesOver: false, addsNetwork: true },
   { type: 'setRules', rules: [['52:54:00:00:00:01', []]] },
   { type: 'replace', tree: 'mapping', path: '/', leaves: [['/52:54:00:00:00:01@red/a', '/a']] },
   { type: 'setSettings', settings: [['session/client/52:54:00:00:00:01', 'required']] },
-])('%j needs feature level 6', (command) => {
-  const bytes = encodeCommand(writeOf([command]));
-  expect([5, 6].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
-  expect(decodeCommand(bytes)).toEqual(writeOf([command]));
-});
-
-test.for<ContentCommand>([
   { type: 'putProfile', name: 'p', merge: false },
   { type: 'putHost', name: 'a', creates: true, takesOver: false, merge: true },
-])('%j needs feature level 8', (command) => {
-  const bytes = encodeCommand(writeOf([command]));
-  expect([7, 8].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
+])('%j is read as it was written', (command) => {
+  expect(decodeCommand(encodeCommand(writeOf([command])))).toEqual(writeOf([command]));
 });

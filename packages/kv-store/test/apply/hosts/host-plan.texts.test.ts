@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { writeOf } from '../../../src/commands/command.ts';
-import { commandForLevel, decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
+import { decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
 import { HOST_TEXTS_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { PutHost } from '../../../src/commands/registry.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
@@ -8,16 +8,14 @@ import { applyCommands, openBoth } from '../../support/fixtures.ts';
 const put = (parts: Partial<PutHost>) =>
   writeOf([{ type: 'putHost', name: 'a', creates: true, takesOver: false, ...parts }]);
 
-test('texts keep their bytes, and need their level', () => {
+test('texts keep their bytes', () => {
   const write = put({ texts: [['n', 't']] });
   const bytes = Buffer.from(encodeCommand(write));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([
-    9,
+    10,
     '94a0a090919f20a1610100909090909090909090909192a16ea174',
   ]);
   expect(decodeCommand(bytes)).toEqual(write);
-  expect(commandForLevel(bytes, HOST_TEXTS_LEVEL - 1)).toBeNull();
-  expect(commandForLevel(bytes, HOST_TEXTS_LEVEL)).toBe(bytes);
 });
 
 test('a command that ends with a later part that is not given is refused', () => {

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { writeOf } from '../../../src/commands/command.ts';
 import { GATEWAY_FLAG_SETTING } from '../../../src/commands/registry.ts';
 import type { Setting } from '../../../src/commands/state-content.ts';
-import { levelOfWrite } from '../../../src/commands/write-level.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
 
 const FLAG: Setting = [`${GATEWAY_FLAG_SETTING}heard/hv1`, '1'];
@@ -37,5 +36,4 @@ test('a write can depend on the value of a setting, from feature level 8 on', ()
     swap('1', '4'),
   );
   expect([state.version, reader.read((view) => view.setting('a/b'))]).toEqual([2, '2']);
-  expect(levelOfWrite(swap('', '1'))).toBe(8);
 });

@@ -1,5 +1,5 @@
-import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -8,22 +8,22 @@ import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type Command, type Operations, writeOf } from '../../../src/commands/command.ts';
 import type { Leaf } from '../../../src/commands/state-content.ts';
 import { version } from '../../../src/commands/version.ts';
+import { restoreBackup } from '../../../src/restore.ts';
 import { buildSnapshot } from '../../../src/snapshots/build-snapshot.ts';
 import { StateMachine } from '../../../src/state/state-machine.ts';
 import { Store } from '../../../src/store.ts';
 import {
   anyWrite,
   applyCommands,
-  catchUp,
   dump,
   hashOf,
   lookInto,
+  membershipOf,
   openStore,
-  put,
   temporaryDirectory,
   writeCommands,
 } from '../../support/fixtures.ts';
-import { createOldState, giveOldLayout } from '../../support/old-states.ts';
+import { createOldState, giveNewLayout, giveOldLayout } from '../../support/old-states.ts';
 
 const LEVEL: Command = { type: 'setFeatureLevel', level: 4 };
 const NEVER = new AbortController().signal;
@@ -81,7 +81,6 @@ test('no page that a search compares keys in has a large value, also after large
   );
   expect(overflowing.filter((name) => String(name).startsWith('sqlite_autoindex'))).toEqual([]);
   expect(withoutRowIds(file)).toEqual(['mapping']);
-  expect(state.hasOldLayout).toBe(false);
 });
 
 /** The plan of each statement that writes, undos, an erase and readers prepare. */
@@ -158,7 +157,8 @@ test('both layouts, and a state that is converted on the way, give the same resu
     for (const [i, step] of all.entries()) {
       const [{ file, state }] = nodes as [(typeof nodes)[number]];
       if (i === 10) {
-        buildSnapshot({ stateFile: file, to: `${file}.copy`, cluster: null, converts: true });
+        buildSnapshot({ stateFile: file, to: `${file}.copy`, cluster: null });
+        giveNewLayout(`${file}.copy`);
         nodes.push({ file: `${file}.copy`, state: StateMachine.open(`${file}.copy`, TIGHT) });
       }
       const command = Array.isArray(step) ? undo(Math.max(state.version - step[0], 1), step[1]) : step;
@@ -176,45 +176,30 @@ test.for([1, 2] as const)('a state of format %i is converted', (format) => {
   const [stateFile, to] = [join(temporaryDirectory(), 'state.db'), join(temporaryDirectory(), 'copy.db')];
   createOldState(stateFile, format);
   StateMachine.open(stateFile).close();
-  buildSnapshot({ stateFile, to, cluster: null, converts: true });
+  buildSnapshot({ stateFile, to, cluster: null });
+  giveNewLayout(to);
   expect(withoutRowIds(to)).toEqual(['mapping']);
   expect(dump(to)).toEqual(dump(stateFile));
 });
 
-test('only a conversion changes the layout, and a crash at any of its steps loses no write', async () => {
+test('a node and its backups keep the old layout, and a restore converts it', async () => {
   const directory = temporaryDirectory();
   const first = Store.open(directory);
   writeCommands(first, LEVEL, branch('/a', 10_001), branch('/b', 600), remove('/a'), remove('/b/1'));
   first.close();
   giveOldLayout(join(directory, 'state.db'));
-  const crashes: { readonly left: string; readonly rows: unknown }[] = [];
-  const crash = () => {
-    const left = temporaryDirectory();
-    cpSync(directory, left, { recursive: true });
-    crashes.push({ left, rows: dump(store.stateFile).tables.data });
-  };
-  const store: Store = openStore(directory, { onStep: crash });
-  const old = ['data', 'kept', 'kept_data_3', 'mapping', 'rules', 'settings'];
-  // A backup must fit where it did before.
+  const store = openStore(directory);
   const backup = join(temporaryDirectory(), 'backup.db');
   await store.writeBackup(backup, NEVER);
-  expect(withoutRowIds(backup)).toEqual(old);
+  const old = ['data', 'kept', 'kept_data_3', 'mapping', 'rules', 'settings'];
+  expect([withoutRowIds(store.stateFile), withoutRowIds(backup)]).toEqual([old, old]);
 
-  const copy = await store.copyState(NEVER, { converts: true });
-  writeCommands(store, put('/meanwhile', '1'));
-  const before = dump(store.stateFile);
-  crash();
-  expect(store.adoptCopy(copy)).toMatchObject({ changes: [] });
-  store.removeReplacedStates();
-  expect(withoutRowIds(store.stateFile)).toEqual(['mapping']);
-  expect(dump(store.stateFile)).toEqual(before);
-
-  const layouts = crashes.map(({ left, rows }) => {
-    const reopened = openStore(left);
-    catchUp(reopened);
-    expect(dump(reopened.stateFile).tables.data).toEqual(rows);
-    expect(readdirSync(left).filter((name) => /^state.*\.(db|part)$/.test(name))).toHaveLength(1);
-    return reopened.state.hasOldLayout;
-  });
-  expect(layouts).toEqual([true, true, true, false, false]);
+  const dataDir = join(temporaryDirectory(), 'restored');
+  const identity = { node: nodeId(1), instance: 'i', cluster: 'c' };
+  restoreBackup({ backup, dataDir, membership: membershipOf(1), identity });
+  const { stateFile } = openStore(dataDir);
+  expect(withoutRowIds(stateFile)).toEqual(['mapping']);
+  const rowsOf = (file: string) => ({ ...dump(file).tables, state: null, history: null });
+  expect(rowsOf(stateFile)).toEqual(rowsOf(store.stateFile));
+  expect(hashOf(stateFile)).toMatch(/^[0-9a-f]+$/);
 });

@@ -259,7 +259,7 @@ function describeChange(last: NodeState, next: NodeState): string {
   return `${next.role} in term ${next.term}`;
 }
 
-/** The messages for clients. Do not reword those about damage: nodes up to release 0.9.0 match them. */
+/** The messages for clients. */
 export const REMOVED = NOT_SERVING.removed;
 export const DAMAGED = NOT_SERVING.damaged;
 export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: ask another one';

@@ -133,7 +133,7 @@ export class Comparisons {
     return this.#schedule.isOverdue(this.#options.runtime.now());
   }
 
-  /** Whether the cluster's feature level allows consistency checks. */
+  /** False while the state is still empty, or is stored data of a level that had no consistency checks. */
   get isAvailable(): boolean {
     return this.#options.store.state.featureLevel >= COMPARISON_LEVEL;
   }

@@ -1,5 +1,4 @@
-import { encodeCommand, type StateMachine, type Store } from '@metad/kv-store';
-import { RENEWAL_LEVEL } from '@metad/kv-store/internal';
+import { encodeCommand, type Store } from '@metad/kv-store';
 import type { NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { TaskGroup } from '../../process/task-group.ts';
@@ -18,9 +17,7 @@ const INVITED_PAUSE_MS = 10 * 60_000;
 
 export interface RenewalOptions {
   readonly node: Pick<Node, 'id' | 'state' | 'status' | 'propose' | 'until' | 'isStopped'>;
-  readonly store: Pick<Store, 'owesRenewal' | 'setOwesRenewal'> & {
-    readonly state: Pick<StateMachine, 'featureLevel'>;
-  };
+  readonly store: Pick<Store, 'owesRenewal' | 'setOwesRenewal'>;
   readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
   readonly tasks: TaskGroup;
 }
@@ -50,7 +47,6 @@ export class Renewal {
 
   noteDamaged(peer: NodeId): void {
     const { node, store } = this.#options;
-    if (store.state.featureLevel < RENEWAL_LEVEL) return;
     store.setOwesRenewal(true);
     if (node.status().membership.membership.nodes.get(peer)?.invitation === undefined) this.#addTask();
     else if (this.#pause === null) this.#addTaskAndPause();
@@ -60,7 +56,7 @@ export class Renewal {
   /** Takes up a task that only the store knows of: one from before a restart, or from the replacement of a state. */
   resume(): void {
     const { store } = this.#options;
-    if (!store.owesRenewal || this.#isPending || store.state.featureLevel < RENEWAL_LEVEL) return;
+    if (!store.owesRenewal || this.#isPending) return;
     this.#tellsLeader = true;
     this.#addTask();
   }

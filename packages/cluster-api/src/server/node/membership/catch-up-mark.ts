@@ -8,8 +8,8 @@ import type { TaskGroup } from '../../process/task-group.ts';
 import type { Node } from '../consensus/node.ts';
 
 /**
- * The first file is the mark. The others say why a node is not a member, and release 0.9.0 reads them too. They are not
- * part of the mark, because releases before 0.9.0 leave `removed.txt` behind when the node is added again.
+ * The first file is the mark. The others say why a node is not a member. They are not part of the mark, because a
+ * directory of a release before 0.9.0 still has `removed.txt` after its node was added again.
  */
 const FILES = {
   joining: 'joining.txt',

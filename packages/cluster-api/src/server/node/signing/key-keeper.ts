@@ -1,6 +1,5 @@
 import { writeOf } from '@metad/kv-store';
 import {
-  CORRECTED_TIME_LEVEL,
   type KeySet,
   keyExpiry,
   MAX_NODE_KEYS,
@@ -73,8 +72,7 @@ export class KeyKeeper {
     return (
       !this.#isStopped &&
       replica.status().isVoter === true &&
-      redatedKeys(keySet().keys, clusterTimeOf(replica)) !== null &&
-      replica.state.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL
+      redatedKeys(keySet().keys, clusterTimeOf(replica)) !== null
     );
   }
 

@@ -4,7 +4,6 @@ import type { StateCopy } from '@metad/kv-store/internal';
 import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { Node } from '../consensus/node.ts';
-import type { LayoutConversion } from './layout-conversion.ts';
 import type { LogCompaction } from './log-compaction.ts';
 import type { SnapshotSender } from './sender.ts';
 
@@ -13,7 +12,6 @@ export interface FileRewritesOptions {
   readonly node: Pick<Node, 'replaceState' | 'betweenTurns' | 'fail' | 'isStopped'>;
   readonly compaction: Pick<LogCompaction, 'compactAll'>;
   readonly sender: Pick<SnapshotSender, 'endInvitedBefore'>;
-  readonly conversion: LayoutConversion;
   /** Free space on the disk for a copy of the state, in bytes. */
   readonly spareBytes: () => number;
   /** Removes the state files that nobody reads any more. */
@@ -32,9 +30,7 @@ const SHORT_LOG_BYTES = 4 * 1024 * 1024;
 
 /**
  * Rewrites the node's state and log files, and removes its older snapshots, while the node keeps running. The new files
- * contain neither free pages nor erased values (secrets that an operator has permanently removed with `metadctl
- * erase`). This class also converts a state whose tables have the old layout. A conversion does not affect the log or
- * the snapshots.
+ * contain neither free pages nor the values that an operator has removed with `metadctl erase`.
  *
  * Each node starts a rewrite automatically when the last erase in its state (`erasedVersion`) is later than the last
  * erase that was purged from its files (`clearedVersion`). A node that was down therefore needs no separate request,
@@ -51,24 +47,18 @@ export class FileRewrites {
   readonly #options: FileRewritesOptions;
   readonly #stopping = new AbortController();
   #running: Promise<StoreError | null> | null = null;
-  #converting: Promise<void> | null = null;
   #retryAt = 0;
 
   constructor(options: FileRewritesOptions) {
     this.#options = options;
   }
 
-  /** Starts a rewrite if the files may have erased values, or else a conversion that is due. */
+  /** Starts a rewrite if the files may have erased values. */
   tick(): void {
-    const { store, node, conversion } = this.#options;
+    const { store, node } = this.#options;
     if (this.#running !== null || node.isStopped || performance.now() < this.#retryAt) return;
     try {
       if (store.state.erasedVersion > store.log.clearedVersion) void this.run();
-      else if (this.#converting === null && conversion.isDue()) {
-        this.#converting = this.#convert().finally(() => {
-          this.#converting = null;
-        });
-      }
     } catch (error) {
       node.fail(error);
     }
@@ -86,35 +76,13 @@ export class FileRewrites {
     this.#stopping.abort();
     // Terminates a thread that replays a large entry.
     this.#options.store.dropCopy();
-    await Promise.all([this.#running, this.#converting]);
-  }
-
-  async #convert(): Promise<void> {
-    const { store, node, conversion, logger } = this.#options;
-    try {
-      const bytesBefore = store.state.bytes;
-      logger.info('converting the state database to the new table layout');
-      await this.#replaceState({ converts: true });
-      logger.info(
-        { bytesBefore, bytes: store.state.bytes },
-        'converted the state database to the new table layout',
-      );
-    } catch (error) {
-      if (this.#stopping.signal.aborted || node.isStopped) return;
-      if (error instanceof StoreError) conversion.postpone(error.message);
-      else node.fail(error);
-    } finally {
-      this.progress = null;
-    }
+    await this.#running;
   }
 
   async #attempt(): Promise<StoreError | null> {
     const { store, node, logger } = this.#options;
     try {
-      // Only one copy can exist at a time. A conversion's copy cannot be reused, because it may be older than the
-      // erase.
-      if (this.#converting !== null) await this.#converting;
-      const { index, erasedVersion } = await this.#replaceState({ converts: false });
+      const { index, erasedVersion } = await this.#replaceState();
       await this.#removeOldFiles(index);
       await this.#shortenLog(index);
       if (!(await node.betweenTurns(() => store.log.rewrite(erasedVersion)))) throw DISK_FULL;
@@ -145,8 +113,8 @@ export class FileRewrites {
    * Copies the state while the node keeps running, replays the entries that were applied meanwhile, and switches to the
    * copy. If the switch is not possible yet (`behind`), it replays more and tries again.
    */
-  async #replaceState({ converts }: { readonly converts: boolean }): Promise<StateCopy> {
-    const { store, node, conversion, spareBytes, removeReplaced } = this.#options;
+  async #replaceState(): Promise<StateCopy> {
+    const { store, node, spareBytes, removeReplaced } = this.#options;
     const { signal } = this.#stopping;
     signal.throwIfAborted();
     const { usedBytes, applied } = store.state;
@@ -161,12 +129,11 @@ export class FileRewrites {
     this.progress = 'copying the state';
     this.needed = applied.index;
     try {
-      const copy = await store.copyState(signal, { converts });
+      const copy = await store.copyState(signal);
       for (;;) {
         while (!(await copy.advance())) await setImmediate(undefined, { signal });
         await copy.state.makeDurableAsync();
         signal.throwIfAborted();
-        if (converts) conversion.check(copy.state);
         const outcome = await node.replaceState(() => store.adoptCopy(copy));
         if (outcome === 'done') return copy;
         if (outcome !== 'behind') throw outcome === 'full' ? DISK_FULL : STOPPED;

@@ -10,7 +10,6 @@ import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { type Confirm, SnapshotBuilds } from './builds.ts';
 import { FileRewrites } from './file-rewrites.ts';
-import { LayoutConversion } from './layout-conversion.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogCompaction } from './log-compaction.ts';
 import { type SnapshotChecks, SnapshotReceiving } from './receiving.ts';
@@ -25,8 +24,6 @@ export interface SnapshotsOptions {
   /** Consistency checks and repairs. Without them, snapshots are sent and installed as they are. */
   readonly checks?: SnapshotChecks & { readonly confirm: Confirm; noteDoubt?(): void };
   readonly settings: SnapshotSettings;
-  /** 0 = no limit. */
-  readonly maxStateBytes: number;
   readonly limits?: Partial<SnapshotLimits>;
   readonly tickMs: number;
   /** How long an fsync currently takes. */
@@ -49,8 +46,7 @@ export class Snapshots {
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    const { runtime, store, node, transport, disk, checks, settings, maxStateBytes, logger, metrics } =
-      options;
+    const { runtime, store, node, transport, disk, checks, settings, logger, metrics } = options;
     const limits = { ...DEFAULT_SNAPSHOT_LIMITS, ...options.limits };
     const onFault = (error: unknown) => node.fail(error);
     const status = () => node.status();
@@ -98,7 +94,6 @@ export class Snapshots {
       store,
       node,
       compaction: this.#compaction,
-      conversion: new LayoutConversion({ store, self: node.id, disk, maxStateBytes, logger }),
       spareBytes,
       removeReplaced: onEnd,
       sender: this.#sender,

@@ -11,7 +11,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Node 1, which follows `leader`. Passing the `store` of an earlier node simulates a restart. */
-function nodeAt(featureLevel: number, { leader = 1, store = { owesRenewal: false } } = {}) {
+function createNode({ leader = 1, store = { owesRenewal: false } } = {}) {
   const propose = vi.fn(async () => ({ type: 'done' }));
   const nodes = new Map([[INVITED, { invitation: 'abc' }]]);
   const node = {
@@ -23,14 +23,14 @@ function nodeAt(featureLevel: number, { leader = 1, store = { owesRenewal: false
   };
   const transport = { sendComparison: vi.fn(), linkedPeer: () => ({}) };
   const setOwesRenewal = (owesRenewal: boolean) => Object.assign(store, { owesRenewal });
-  Object.assign(store, { state: { featureLevel }, setOwesRenewal });
+  Object.assign(store, { setOwesRenewal });
   const tasks = new TaskGroup(SYSTEM_RUNTIME);
   const options = { tasks, node, store, transport };
   return { renewal: new Renewal(options as unknown as RenewalOptions), tasks, propose, store, transport };
 }
 
 test('claims of invited learners are put off, but not lost, and delay no voter', async () => {
-  const { renewal, propose } = nodeAt(7);
+  const { renewal, propose } = createNode();
   for (let claim = 0; claim < 5; claim += 1) renewal.noteDamaged(INVITED);
   await vi.advanceTimersByTimeAsync(9 * MINUTE);
   expect(propose).toHaveBeenCalledTimes(1);
@@ -40,19 +40,13 @@ test('claims of invited learners are put off, but not lost, and delay no voter',
   expect(propose).toHaveBeenCalledTimes(3);
 });
 
-test('below level 7 nothing is proposed', () => {
-  const { renewal, propose } = nodeAt(6);
-  renewal.noteDamaged(VOTER);
-  expect(propose).not.toHaveBeenCalled();
-});
-
 test('a postponed renewal survives a restart, and happens once', async () => {
-  const { renewal, tasks, store } = nodeAt(7);
+  const { renewal, tasks, store } = createNode();
   for (const _ of ['renewed', 'postponed']) renewal.noteDamaged(INVITED);
   await vi.advanceTimersByTimeAsync(MINUTE);
   tasks.stop();
   for (const renewals of [1, 0]) {
-    const restarted = nodeAt(7, { store });
+    const restarted = createNode({ store });
     restarted.renewal.resume();
     await vi.advanceTimersByTimeAsync(MINUTE);
     expect(restarted.propose).toHaveBeenCalledTimes(renewals);
@@ -60,7 +54,7 @@ test('a postponed renewal survives a restart, and happens once', async () => {
 });
 
 test('a follower tells the leader only of a renewal that the leader may not know of', async () => {
-  const { renewal, store, transport } = nodeAt(7, { leader: 4, store: { owesRenewal: true } });
+  const { renewal, store, transport } = createNode({ leader: 4, store: { owesRenewal: true } });
   renewal.resume();
   await vi.advanceTimersByTimeAsync(MINUTE);
   expect(store.owesRenewal).toBe(false);
@@ -71,7 +65,7 @@ test('a follower tells the leader only of a renewal that the leader may not know
 });
 
 test('a claim that arrives during the shutdown is saved, and leaves no timer behind', () => {
-  const { renewal, tasks, store } = nodeAt(7);
+  const { renewal, tasks, store } = createNode();
   tasks.stop();
   renewal.noteDamaged(INVITED);
   expect(store.owesRenewal).toBe(true);

@@ -1,5 +1,11 @@
-import type { Operations, Precondition, WriteCommand } from './command.ts';
-import { COMMANDS, WRITE_FORMATS, type WriteLevel } from './command-table.ts';
+import type { Command, Operations, Precondition, WriteCommand } from '../../src/commands/command.ts';
+import { encodeCommand } from '../../src/commands/command-codec.ts';
+import {
+  COMMANDS,
+  levelOfOperations,
+  WRITE_FORMATS,
+  type WriteLevel,
+} from '../../src/commands/command-table.ts';
 import {
   ASSIGNMENTS_LEVEL,
   FIRST_FEATURE_LEVEL,
@@ -10,34 +16,31 @@ import {
   PROFILES_LEVEL,
   REATTACH_LEVEL,
   UNDO_LEVEL,
-} from './feature-level.ts';
-import { isMacClient } from './mac-address.ts';
-import { CLIENT_MODE_SETTING, clientAt, hasLayers } from './registry.ts';
+} from '../../src/commands/feature-level.ts';
+import { isMacClient } from '../../src/commands/mac-address.ts';
+import { namesProfile } from '../../src/commands/profile.ts';
+import { CLIENT_MODE_SETTING, clientAt, hasLayers } from '../../src/commands/registry.ts';
 
-// A write is encoded in the format of the lowest feature level that supports the write. The cluster's feature level
-// says what all members understand. So the leader can tell from the first byte whether all members can read the write.
-
-const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
-  Object.entries(WRITE_FORMATS).map(([level, format]) => [format, Number(level)]),
-);
-
-/** The feature level that a write with this first byte needs; undefined if the byte is not a write format. */
-export function levelOfFormat(format: number | undefined): number | undefined {
-  return LEVEL_BY_FORMAT.get(format);
+/** Encodes a command as releases up to 0.10.0 did: a write has the format of the lowest level that supports it. */
+export function encodeOldCommand(command: Command): Uint8Array {
+  const bytes = encodeCommand(command);
+  if (command.type !== 'write') return bytes;
+  const level = levelOfWrite(command);
+  bytes[0] = WRITE_FORMATS[level];
+  // The first format has no `undoBytes`, which the others have in bytes 9 to 16.
+  return level === FIRST_FEATURE_LEVEL ? Buffer.concat([bytes.subarray(0, 9), bytes.subarray(17)]) : bytes;
 }
 
-/** The highest level that `COMMANDS` gives to any of the operations. Does not look at their content. */
-export function levelOfOperations(operations: Operations): WriteLevel {
-  let highest: WriteLevel = FIRST_FEATURE_LEVEL;
-  for (const { type } of operations) {
-    const { level } = COMMANDS[type];
-    if (level > highest) highest = level;
-  }
-  return highest;
+/** The bytes that the leader of such a release appended at this feature level, or null if it refused the command. */
+export function encodeAtLevel(command: Command, level: number): Uint8Array | null {
+  if (command.type !== 'write') return COMMANDS[command.type].level > level ? null : encodeCommand(command);
+  const write = level === FIRST_FEATURE_LEVEL ? { ...command, undoBytes: null } : command;
+  const needed = Math.max(levelOfWrite(write), levelOfOperations(write.operations));
+  return needed > level ? null : encodeOldCommand(write);
 }
 
 /** The feature level in whose format the write is encoded. */
-export function levelOfWrite(write: WriteCommand): WriteLevel {
+function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
   if (level === REATTACH_LEVEL || write.operations.some((one) => one.type === 'enrollHost' && one.proof))
     return REATTACH_LEVEL;
@@ -56,12 +59,7 @@ export function levelOfWrite(write: WriteCommand): WriteLevel {
   return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
 }
 
-export function namesProfile(operation: Operations[number]): boolean {
-  if (operation.type === 'putHost') return operation.profiles !== undefined;
-  return operation.type === 'putProfile' || operation.type === 'deleteProfile';
-}
-
-export function namesMerge(operation: Operations[number]): boolean {
+function namesMerge(operation: Operations[number]): boolean {
   return (operation.type === 'putHost' || operation.type === 'putProfile') && operation.merge !== undefined;
 }
 
@@ -73,7 +71,7 @@ function hasTexts(operation: Operations[number]): boolean {
  * Whether the operation assigns a host, a mapping, rules or a session mode to a MAC address, or has the field `macs`. A
  * removal needs no higher level: below `MACS_LEVEL` it finds nothing, in any release.
  */
-export function namesMac(operation: Operations[number]): boolean {
+function namesMac(operation: Operations[number]): boolean {
   switch (operation.type) {
     case 'putHost':
       return operation.macs !== undefined;
