@@ -17,12 +17,6 @@ export const FIRST_FEATURE_LEVEL = 1;
 export const UNDO_LEVEL = 2;
 
 /**
- * Each credential has its own idempotency keys. All nodes switch at once: they must derive the same key for a request,
- * or a retry through another node would be applied twice.
- */
-export const OWN_KEYS_LEVEL = 3;
-
-/**
  * A restore keeps the session modes (which clients need a session token) of a backup from this level on. By default it
  * drops those of an older backup, as the release that wrote it promised.
  */

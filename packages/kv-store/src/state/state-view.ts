@@ -7,7 +7,6 @@ import { RegistryView } from '../apply/hosts/registry-view.ts';
 import { type HiddenPage, readHiddenPage } from '../apply/tables/hidden-rows.ts';
 import { decodeRules } from '../apply/tables/rule-table.ts';
 import type { ChangeKind } from '../commands/command.ts';
-import { OWN_KEYS_LEVEL } from '../commands/feature-level.ts';
 import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
@@ -220,14 +219,6 @@ export class StateView {
   hiddenPage(path: string, after: string | null): HiddenPage {
     this.#open();
     return readHiddenPage(this.#db, path, after);
-  }
-
-  /**
-   * Whether each credential has its own idempotency keys.
-   * @internal
-   */
-  separatesKeys(): boolean {
-    return this.featureLevel() >= OWN_KEYS_LEVEL;
   }
 
   /**

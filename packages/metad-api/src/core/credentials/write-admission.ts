@@ -21,7 +21,7 @@ export function admitWrite(
  * neither block nor replay the writes of another.
  */
 export function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
-  if (name === null || key === '' || !view.separatesKeys()) return key;
+  if (name === null || key === '') return key;
   const ownKey = `credential:${hash('sha256', `${name} ${key}`, 'base64url')}`;
   // This may be a retry of a write from before the feature level rose, when all credentials shared their keys. If the
   // earlier write with the shared key is by this credential, or its author is unknown, keep the shared key. Otherwise
