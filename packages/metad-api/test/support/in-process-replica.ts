@@ -42,6 +42,8 @@ export class InProcessReplica implements Replica {
   barrier: BarrierOutcome = { type: 'ready' };
   /** If set, proposals have this outcome and are not applied. */
   outcome: ProposeOutcome | null = null;
+  /** A test of stored data replaces this, because a write in the current format raises a low feature level. */
+  encode = encodeCommand;
   readonly #directory = mkdtempSync(join(tmpdir(), 'metad-api-'));
   readonly file = join(this.#directory, 'state.db');
   readonly #machine: StateMachine;
@@ -92,7 +94,7 @@ export class InProcessReplica implements Replica {
   }
 
   #apply(commands: readonly Command[]): AppliedEntries {
-    return this.#append(commands.map((command) => ({ type: 'command', data: encodeCommand(command) })));
+    return this.#append(commands.map((command) => ({ type: 'command', data: this.encode(command) })));
   }
 
   #append(payloads: readonly Entry['payload'][]): AppliedEntries {

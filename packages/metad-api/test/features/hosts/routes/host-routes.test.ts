@@ -1,5 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { encodeOldCommand } from '../../../../../kv-store/test/support/old-commands.ts';
 import { hostNode } from '../../../support/host-calls.ts';
 
 const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -260,7 +261,14 @@ describe('an undo', () => {
 
 describe('mappings of release 0.2.0', () => {
   test('become hosts that keep their instance id and their session mode', async () => {
-    const { raise, must, get, refused } = hostNode({ level: 2 });
+    const {
+      node: { replica },
+      raise,
+      must,
+      get,
+      refused,
+    } = hostNode({ level: 2 });
+    replica.encode = encodeOldCommand;
     await must('PUT /v1/data/nodes/web/cloud-init/meta-data/instance-id', 'web');
     const node = '/nodes/web';
     await must('PUT /v1/mapping', {
