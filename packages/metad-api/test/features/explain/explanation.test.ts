@@ -117,7 +117,7 @@ describe('explain', () => {
       {
         version,
         ip: CLIENT,
-        host: null,
+        host: '1',
         network: 'default',
         refusals: [],
         range: null,
