@@ -118,8 +118,6 @@ export const SOURCE_RULES: readonly Rule[] = [
       'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
       'packages/cluster-api/src/tools/metadctl/desired-state/read-table.ts',
       'packages/cluster-api/src/tools/metadctl/framework/context-file.ts',
-      // The fallback for nodes that send no details.
-      'packages/metad-api/src/client/older-nodes.ts',
     ],
     refuses: eachAt(
       SOURCE,

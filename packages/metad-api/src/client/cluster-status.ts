@@ -119,7 +119,7 @@ export interface ClusterStatus {
   /** The last backup that was stored in a folder or a bucket. Null: none is recorded. */
   readonly last_backup?: LastBackup | null;
   /** The last backup in each place, by name. */
-  readonly backup_places?: readonly BackupPlace[] | null;
+  readonly backup_places?: readonly BackupPlace[];
   /** The last consistency check of the nodes' rows since this node's start. */
   readonly comparison?: Comparison | null;
   /** Whether no consistency check has decided about this node's rows in the planned time. */

@@ -4,7 +4,7 @@ import type { UnresponsiveNode } from './delivery.ts';
 import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
 import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
 import { isList, isRecord } from './documents.ts';
-import { nameList, type Query, targetOf } from './exchange.ts';
+import { nameList, type Query } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import { isHost } from './managed-hosts.ts';
 
@@ -130,8 +130,7 @@ export class Fleet {
   }
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
-    const target = targetOf('/v1', route, { ...query, consistency: checkOptions(options).consistency });
-    return (await this.#calls.read(target, options)).document;
+    return (await this.#calls.get('/v1', route, query, options)).document;
   }
 }
 

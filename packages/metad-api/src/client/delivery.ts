@@ -2,7 +2,6 @@ import { isString } from './answer.ts';
 import { check, checkOptions, FLAG, TEXTS, VERSION } from './checks.ts';
 import type { Claim } from './claim.ts';
 import { isList, isRecord } from './documents.ts';
-import { type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
@@ -267,7 +266,7 @@ export class Audience {
    */
   async readersPage(path: string, options: PageOptions = {}): Promise<Page<Reader>> {
     const { pageSize: limit = MAX_PAGE_READERS, cursor } = checkOptions(options);
-    const { document, version } = await this.#read('readers', path, { limit, cursor }, options);
+    const { document, version } = await this.#calls.get('/v1/readers', path, { limit, cursor }, options);
     const page = expectDocument(document, isReaderPage, 'a page of readers');
     return { items: page.readers, cursor: page.cursor, version };
   }
@@ -292,7 +291,7 @@ export class Audience {
   async requests(given: RequestOptions = {}): Promise<GuestRequests> {
     const { host, address, unknown, limit, ...options } = checkOptions(given, { unknown: FLAG });
     const query = { host, address, unknown: unknown ? 'true' : undefined, limit };
-    const { document, version } = await this.#read('requests', '/', query, options);
+    const { document, version } = await this.#calls.get('/v1/requests', '/', query, options);
     if (document === null && host !== undefined)
       throw new MetadError('notFound', `there is no host ${JSON.stringify(host)}`, { status: 404, version });
     return expectDocument(document, isRequests, 'a list of requests');
@@ -316,8 +315,8 @@ export class Audience {
       limit,
       applied: applied ? 'true' : undefined,
     };
-    const { document } = await this.#read(
-      'rollout',
+    const { document } = await this.#calls.get(
+      '/v1/rollout',
       String(check('the version', version, VERSION)),
       query,
       options,
@@ -326,11 +325,6 @@ export class Audience {
     // A node that ignored the parameter would pass hosts that were only sent the version.
     if (applied && rollout.counts.applied === undefined) throw unsupported('the option applied');
     return rollout;
-  }
-
-  #read(route: string, path: string, query: Query, options: ManageReadOptions) {
-    const target = targetOf(`/v1/${route}`, path, { ...query, consistency: options.consistency });
-    return this.#calls.read(target, options);
   }
 }
 

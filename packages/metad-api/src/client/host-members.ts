@@ -16,11 +16,6 @@ export interface HostMember {
   readonly type: keyof Values;
   /** A write that sets the member needs all of these. `write` is for the host's boot files. */
   readonly scopes: readonly ('rules' | 'write' | 'admin')[];
-  /**
-   * The feature level that the member needs. A member that is added to the table must have this field and the type
-   * `text`. Its value is stored in `HostRecord.texts`. Only `merge` has a field of its own.
-   */
-  readonly since?: { readonly level: number; readonly feature: string };
   /** For the OpenAPI document. */
   readonly description?: string;
   /** For metadctl. `row` is its name in `host show`, and defaults to the heading in lower case. */
@@ -70,7 +65,6 @@ const TABLE = {
   merge: {
     type: 'switch',
     scopes: ['write'],
-    since: { level: 8, feature: 'merging boot files' },
     description:
       "Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them",
     flag: '--merge',

@@ -26,7 +26,7 @@ import {
 } from './checks.ts';
 import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connection.ts';
 import { type DownloadPlan, download } from './download.ts';
-import type { NodeAnswer, Outgoing } from './exchange.ts';
+import { type NodeAnswer, type Outgoing, type Query, targetOf } from './exchange.ts';
 import { type FollowEvent, type FollowOptions, follow } from './follow.ts';
 import { MetadError } from './metad-error.ts';
 import type { Warned } from './problem-details.ts';
@@ -95,8 +95,6 @@ export interface WriteResult extends Warned {
   readonly replayed: boolean;
   /** Set if the write can't be undone, because the removed content was too large to keep. */
   readonly isFinal?: true;
-  /** Set if an undo can't give back an address that the write took over, because the cluster is below feature level 4. */
-  readonly isUndoBlocked?: true;
   /** Set if the write was applied, but a part of it probably does not do what was meant. */
   readonly warnings?: readonly string[];
 }
@@ -202,8 +200,23 @@ export class ManageCalls {
     return answer;
   }
 
+  /** Reads a path of a route, with the consistency that the options specify. */
+  async get(route: string, path: string, query: Query, given: ManageReadOptions): Promise<ReadAnswer> {
+    const { consistency, ...options } = checkOptions(given);
+    return this.read(targetOf(route, path, { ...query, consistency }), options);
+  }
+
   write(request: WriteRequest, options: WriteOptions): Promise<WriteResult> {
     return this.#write(request, options, classifyWrite);
+  }
+
+  /** Like `write`, for a route that accepts a condition. */
+  async writeIf(
+    request: Omit<WriteRequest, 'condition'>,
+    given: WriteOptions & { readonly onlyIf?: WriteCondition | undefined },
+  ): Promise<WriteResult> {
+    const { onlyIf, ...options } = checkOptions(given);
+    return this.write({ ...request, condition: onlyIf }, options);
   }
 
   /** Like `write`, for a route that responds with a JSON document, such as the record that it has created. */
@@ -392,7 +405,6 @@ function classifyWrite(answer: NodeAnswer): AttemptResult<WriteResult> {
     version,
     replayed: answer.headers['idempotency-replayed'] === 'true',
     ...(isFinal ? { isFinal } : {}),
-    ...(answer.headers['x-metad-undo'] === 'blocked' ? { isUndoBlocked: true } : {}),
     ...(warnings.length > 0 ? { warnings } : {}),
     ...warningDetailsOf(warnings, listIn(answer, 'x-metad-warning-details')),
   });

@@ -90,7 +90,7 @@ export interface ErasePreview {
   readonly present: boolean;
   /**
    * The hidden values at or below the path. A value is hidden while there are values below it, as `/a` is while `/a/b`
-   * exists. `erased` says whether `erase` would remove them too. Absent if there are no hidden values.
+   * exists. `erase` removes them too, so `erased` is always true. Absent if there are no hidden values.
    */
   readonly hidden?: { readonly count: number; readonly erased: boolean };
 }
@@ -243,21 +243,19 @@ export class MetadManageClient {
    * its mapping.
    */
   async history(path = '/', given: HistoryOptions = {}): Promise<HistoryPage> {
-    const { tree, before, limit, partial, author, owners, ...rest } = checkOptions(given, {
+    const { tree, before, limit, partial, author, owners, ...options } = checkOptions(given, {
       partial: FLAG,
       owners: FLAG,
     });
-    const { consistency, ...options } = rest;
-    const target = targetOf('/v1/history', path, {
+    const parameters = {
       tree,
       before,
       limit,
       author,
       partial: partial ? 'true' : undefined,
       owners: owners ? 'true' : undefined,
-      consistency,
-    });
-    const { document } = await this.#calls.read(target, options);
+    };
+    const { document } = await this.#calls.get('/v1/history', path, parameters, options);
     return expectDocument(document, isHistoryPage, 'a page of the history');
   }
 
@@ -274,11 +272,10 @@ export class MetadManageClient {
    * Returns one page of the differences between two versions. Fails with `gone` if the version `from` is no longer in
    * the history.
    */
-  async diff(query: DiffQuery, given: ManageReadOptions = {}): Promise<Diff> {
-    const { consistency, ...options } = checkOptions(given);
+  async diff(query: DiffQuery, options: ManageReadOptions = {}): Promise<Diff> {
     const { from, to, path, tree, limit, cursor } = check('the query', query, OBJECT);
-    const target = targetOf('/v1/diff', '/', { from, to, path, tree, limit, cursor, consistency });
-    const { document } = await this.#calls.read(target, options);
+    const parameters = { from, to, path, tree, limit, cursor };
+    const { document } = await this.#calls.get('/v1/diff', '/', parameters, options);
     return expectDocument(document, isDiff, 'a list of differences');
   }
 
@@ -288,12 +285,10 @@ export class MetadManageClient {
    */
   async explain(
     query: { readonly ip: string; readonly path?: string; readonly limit?: number },
-    given: ManageReadOptions = {},
+    options: ManageReadOptions = {},
   ): Promise<Explanation> {
-    const { consistency, ...options } = checkOptions(given);
     const { ip, path, limit } = check('the query', query, OBJECT);
-    const target = targetOf('/v1/explain', '/', { ip, path, limit, consistency });
-    const { document } = await this.#calls.read(target, options);
+    const { document } = await this.#calls.get('/v1/explain', '/', { ip, path, limit }, options);
     return expectDocument(document, isExplanation, 'an explanation');
   }
 
@@ -303,12 +298,10 @@ export class MetadManageClient {
    */
   async preview(
     query: { readonly ip: string; readonly path: string },
-    given: ManageReadOptions = {},
+    options: ManageReadOptions = {},
   ): Promise<MetadataState> {
-    const { consistency, ...options } = checkOptions(given);
     const { ip, path } = check('the query', query, OBJECT);
-    const target = targetOf('/v1/preview', path, { ip, consistency });
-    return expectState(await this.#calls.read(target, options));
+    return expectState(await this.#calls.get('/v1/preview', path, { ip }, options));
   }
 
   /** Aborts every call and closes every connection. */
@@ -339,11 +332,11 @@ export class ManagedRules {
     readonly rules: RuleSets;
     readonly version: number;
   }> {
-    const { hosts, network, consistency, ...options } = checkOptions(given);
+    const { hosts, network, ...options } = checkOptions(given);
     // An empty parameter means all clients. A comma alone selects no client.
     const addresses = hosts === undefined ? undefined : nameList(hosts) || ',';
-    const target = targetOf('/v1/rule', '/', { hosts: addresses, network, consistency });
-    const { version, document } = await this.#calls.read(target, options);
+    const parameters = { hosts: addresses, network };
+    const { version, document } = await this.#calls.get('/v1/rule', '/', parameters, options);
     return { rules: expectDocument(document, isRuleSets, 'lists of rules'), version };
   }
 
@@ -351,18 +344,16 @@ export class ManagedRules {
    * Replaces all access rules of each client that is listed in `rules`. The rules of other clients do not change. If
    * you pass `onlyIf`, the condition must be true for the rules of every listed client.
    */
-  async set(rules: RuleSets, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
-    return this.#calls.write({ method: 'PUT', target: '/v1/rule', body: rules, condition: onlyIf }, options);
+  async set(rules: RuleSets, options: TreeWriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.writeIf({ method: 'PUT', target: '/v1/rule', body: rules }, options);
   }
 
   /**
    * Deletes the access rules of the clients in `hosts`. Despite its name, `hosts` is a list of client addresses, such
    * as `10.0.0.5`, not of host names.
    */
-  async delete(hosts: readonly string[], given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
+  async delete(hosts: readonly string[], options: TreeWriteOptions = {}): Promise<WriteResult> {
     const target = targetOf('/v1/rule', '/', { hosts: nameList(hosts) });
-    return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+    return this.#calls.writeIf({ method: 'DELETE', target }, options);
   }
 }

@@ -60,20 +60,15 @@ export class ManagedCredentials {
   /**
    * Returns the name and the scopes (permissions) of this client's own credential. No particular scope is required.
    */
-  async whoami(given: ManageReadOptions = {}): Promise<OwnCredential> {
-    const { consistency, ...options } = checkOptions(given);
-    const { document, version } = await this.#calls.read(
-      targetOf('/v1/whoami', '/', { consistency }),
-      options,
-    );
+  async whoami(options: ManageReadOptions = {}): Promise<OwnCredential> {
+    const { document, version } = await this.#calls.get('/v1/whoami', '/', {}, options);
     const { name, scopes } = expectDocument(document, isOwnCredential, "a credential's name and scopes");
     return { name, scopes, version };
   }
 
   /** Lists the credentials with their scopes (permissions) and expiration times. The tokens are not returned. */
-  async list(given: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
-    const { consistency, ...options } = checkOptions(given);
-    const { document } = await this.#calls.read(targetOf('/v1/credentials', '/', { consistency }), options);
+  async list(options: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
+    const { document } = await this.#calls.get('/v1/credentials', '/', {}, options);
     return expectDocument(document, isCredentialList, 'a list of credentials').credentials;
   }
 

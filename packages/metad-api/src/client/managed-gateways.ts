@@ -196,10 +196,8 @@ export class ManagedGateways {
   }
 
   /** Lists the keys of all gateways, sorted by gateway name and then from oldest to newest. */
-  async list(given: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
-    const { consistency, ...options } = checkOptions(given);
-    const target = targetOf('/v1/gateways', '/', { consistency });
-    const { document } = await this.#calls.read(target, options);
+  async list(options: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
+    const { document } = await this.#calls.get('/v1/gateways', '/', {}, options);
     return expectDocument(document, isGatewayList, 'a list of gateways').gateways;
   }
 

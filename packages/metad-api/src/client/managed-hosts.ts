@@ -57,7 +57,7 @@ export interface OrphanList {
   readonly enrolled: number;
   /** The hosts whose VM may be gone or changed. They are not in `hosts`. */
   readonly doubtful: readonly { readonly name: string; readonly condition: HostCondition }[];
-  /** The gateways that list only UUIDs, as in release 0.7.0. With such gateways, `doubtful` may be incomplete. */
+  /** The gateways that list only UUIDs. With such gateways, `doubtful` may be incomplete. */
   readonly uuidsOnly?: readonly string[];
 }
 
@@ -170,7 +170,10 @@ export interface HostListOptions extends PageOptions {
 }
 
 export interface ClientListOptions extends PageOptions {
-  /** If true, also lists the clients that are identified by a MAC address instead of an IP address. */
+  /**
+   * If true, a node of release 0.10.0 also lists the clients that are identified by a MAC address instead of an IP
+   * address. Later releases always list them.
+   */
   readonly macs?: boolean | undefined;
 }
 
@@ -193,9 +196,9 @@ export class ManagedFileOwners<
     name: string,
     given: TreeWriteOptions & { readonly data?: boolean | undefined } = {},
   ): Promise<WriteResult> {
-    const { data, onlyIf, ...options } = checkOptions(given, { data: FLAG });
+    const { data, ...options } = checkOptions(given, { data: FLAG });
     const target = this.target(name, { data: data ? 'true' : undefined });
-    return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+    return this.calls.writeIf({ method: 'DELETE', target }, options);
   }
 
   /**
@@ -272,20 +275,19 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     address: string,
     given: TreeWriteOptions & Pick<HostPatch, 'takeOver'> = {},
   ): Promise<WriteResult> {
-    const { takeOver, onlyIf, ...options } = checkOptions(given, { takeOver: FLAG });
+    const { takeOver, ...options } = checkOptions(given, { takeOver: FLAG });
     const target = this.target(
       name,
       { take_over: takeOver ? 'true' : undefined },
       `addresses/${segmentOf(address)}`,
     );
-    return this.calls.write({ method: 'PUT', target, condition: onlyIf }, options);
+    return this.calls.writeIf({ method: 'PUT', target }, options);
   }
 
   /** Removes an address from a host, if the host has that address. The host record stays, even without addresses. */
-  async release(name: string, address: string, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
+  async release(name: string, address: string, options: TreeWriteOptions = {}): Promise<WriteResult> {
     const target = this.target(name, {}, `addresses/${segmentOf(address)}`);
-    return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+    return this.calls.writeIf({ method: 'DELETE', target }, options);
   }
 
   /**

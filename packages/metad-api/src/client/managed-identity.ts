@@ -69,9 +69,8 @@ export class ManagedIdentity {
    * Returns the settings for identity tokens, and the list of signing keys. `settings` is null if identity tokens are
    * turned off.
    */
-  async get(given: ManageReadOptions = {}): Promise<IdentityState> {
-    const { consistency, ...options } = checkOptions(given);
-    const { document } = await this.#calls.read(targetOf(ROUTE, '/', { consistency }), options);
+  async get(options: ManageReadOptions = {}): Promise<IdentityState> {
+    const { document } = await this.#calls.get(ROUTE, '/', {}, options);
     return expectDocument(document, isIdentityState, 'the settings and keys for identity tokens');
   }
 

@@ -1,5 +1,4 @@
 import { isString } from './answer.ts';
-import { checkOptions } from './checks.ts';
 import { isList, isRecord, type JsonInput } from './documents.ts';
 import type { ManageCalls, WriteResult } from './manage-call.ts';
 import {
@@ -55,11 +54,10 @@ export class ManagedProfiles extends ManagedFileOwners<ManagedProfile, ProfileSe
   override async put(
     name: string,
     settings: ProfileSettings,
-    given: TreeWriteOptions = {},
+    options: TreeWriteOptions = {},
   ): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
     const body: ProfileBody = withEncodedFiles(settings);
-    return this.calls.write({ method: 'PUT', target: this.target(name), body, condition: onlyIf }, options);
+    return this.calls.writeIf({ method: 'PUT', target: this.target(name), body }, options);
   }
 }
 

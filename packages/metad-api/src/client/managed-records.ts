@@ -90,9 +90,9 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
   /** Returns one page of the list, with a `cursor` for reading the next page. The cursor is null on the last page. */
   async page(options: Partial<Options> = {}): Promise<Page<Item>> {
     const { name, isItem, filtersOf } = this.collection;
-    const { pageSize: limit = MAX_PAGE_ITEMS, cursor, consistency } = checkOptions(options);
-    const target = targetOf('/v1', name, { ...filtersOf?.(options), limit, cursor, consistency });
-    const { document, version } = await this.calls.read(target, options);
+    const { pageSize: limit = MAX_PAGE_ITEMS, cursor } = checkOptions(options);
+    const parameters = { ...filtersOf?.(options), limit, cursor };
+    const { document, version } = await this.calls.get('/v1', name, parameters, options);
     const expected = `a page of ${name}`;
     const page = expectDocument(document, isRecord, expected);
     return {
@@ -131,18 +131,13 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   }
 
   /** Creates or replaces a record. */
-  async put(name: string, settings: Settings, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
-    return this.calls.write(
-      { method: 'PUT', target: this.target(name), body: settings, condition: onlyIf },
-      options,
-    );
+  async put(name: string, settings: Settings, options: TreeWriteOptions = {}): Promise<WriteResult> {
+    return this.calls.writeIf({ method: 'PUT', target: this.target(name), body: settings }, options);
   }
 
   /** Deletes a record. Succeeds even if the record does not exist. */
-  async delete(name: string, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
-    return this.calls.write({ method: 'DELETE', target: this.target(name), condition: onlyIf }, options);
+  async delete(name: string, options: TreeWriteOptions = {}): Promise<WriteResult> {
+    return this.calls.writeIf({ method: 'DELETE', target: this.target(name) }, options);
   }
 
   protected target(name: string, query: Query = {}, below = ''): string {
@@ -157,12 +152,8 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
    * Changes the network settings that are listed in `changes`, and keeps the other settings. If no settings are stored
    * for the network yet, the call creates them; pass `onlyIf: 'present'` to make it fail instead.
    */
-  async patch(name: string, changes: NetworkSettings, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
-    return this.calls.write(
-      { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf },
-      options,
-    );
+  async patch(name: string, changes: NetworkSettings, options: TreeWriteOptions = {}): Promise<WriteResult> {
+    return this.calls.writeIf({ method: 'PATCH', target: this.target(name), body: changes }, options);
   }
 }
 

@@ -170,7 +170,8 @@ export class ManagedTree {
     if (!this.#isData) return yield* this.#namesInLeaves(path, prefix, options);
     let cursor: string | null = null;
     do {
-      const document = await this.#read('/v1/names', path, { prefix: prefix || undefined, cursor }, options);
+      const parameters = { prefix: prefix || undefined, cursor };
+      const { document } = await this.#calls.get('/v1/names', path, parameters, options);
       const page = expectDocument(document, isNamePage, 'a page of names');
       yield* page.names;
       cursor = page.cursor;
@@ -199,7 +200,7 @@ export class ManagedTree {
     }
     let cursor: string | null = null;
     do {
-      const document = await this.#read('/v1/search', path, { text, cursor }, options);
+      const { document } = await this.#calls.get('/v1/search', path, { text, cursor }, options);
       const page = expectDocument(document, isMatchPage, 'a page of matches');
       for (const hidden of page.hidden ?? []) onHidden?.(hidden);
       yield* Object.entries(page.matches).filter((match) => matcher.unlessRepeated(match) !== null);
@@ -220,7 +221,7 @@ export class ManagedTree {
     let cursor: string | null = null;
     try {
       do {
-        const document = await this.#read('/v1/hidden', path, { cursor }, options);
+        const { document } = await this.#calls.get('/v1/hidden', path, { cursor }, options);
         const page = expectDocument(document, isHiddenPage, 'a page of hidden values');
         for (const [found, value] of Object.entries(page.values)) values.set(found, value);
         cursor = page.cursor;
@@ -235,15 +236,6 @@ export class ManagedTree {
   /** Only the data have the routes for names, searches and hidden values. */
   get #isData(): boolean {
     return this.#prefix === '/v1/data';
-  }
-
-  async #read(
-    route: string,
-    path: string,
-    query: Query,
-    { consistency, ...options }: ManageReadOptions,
-  ): Promise<unknown> {
-    return (await this.#calls.read(targetOf(route, path, { ...query, consistency }), options)).document;
   }
 
   /** Like `names`, from pages of leaves. */
@@ -281,26 +273,24 @@ export class ManagedTree {
    * Merges the JSON document `value` into the content at a path. Existing values that the document does not mention are
    * kept.
    */
-  async merge(path: string, value: JsonInput, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
+  async merge(path: string, value: JsonInput, options: TreeWriteOptions = {}): Promise<WriteResult> {
     const target = this.#target(path);
-    return this.#calls.write({ method: 'PUT', target, body: value, condition: onlyIf }, options);
+    return this.#calls.writeIf({ method: 'PUT', target, body: value }, options);
   }
 
   /** Replaces everything at and below a path with the JSON document `value`. */
-  async replace(path: string, value: JsonInput, given: TreeWriteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, ...options } = checkOptions(given);
+  async replace(path: string, value: JsonInput, options: TreeWriteOptions = {}): Promise<WriteResult> {
     refuseEmptyPath(path, 'replace');
     const target = this.#target(path);
-    return this.#calls.write({ method: 'POST', target, body: value, condition: onlyIf }, options);
+    return this.#calls.writeIf({ method: 'POST', target, body: value }, options);
   }
 
   /** Deletes everything at and below a path. Succeeds if there is nothing to delete. */
   async delete(path: string, given: TreeDeleteOptions = {}): Promise<WriteResult> {
-    const { onlyIf, subs, ...options } = checkOptions(given, { subs: TEXTS });
+    const { subs, ...options } = checkOptions(given, { subs: TEXTS });
     if (subs === undefined) refuseEmptyPath(path, 'delete');
     const target = this.#target(path, { subs: subs && nameList(subs) });
-    return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+    return this.#calls.writeIf({ method: 'DELETE', target }, options);
   }
 
   /**

@@ -21,11 +21,6 @@ export interface NetworkSetting {
   readonly type: keyof Values;
   /** For the OpenAPI document. */
   readonly description: string;
-  /**
-   * The feature level that the setting needs. A setting that is added to the table must have this field. Responses show
-   * such a setting only if it is set, and a `PUT` that omits it keeps its value.
-   */
-  readonly since?: { readonly level: number; readonly feature: string };
   /** For metadctl. The `column` defaults to the flag in capitals, and `help` to the description. */
   readonly flag: string;
   readonly column?: string;
@@ -44,8 +39,6 @@ export const MAX_LAG_SECONDS = 86_400;
 /** The most profiles in one setting, and the highest `count`. */
 export const MAX_LISTED_PROFILES = 64;
 export const MAX_COUNT = 10_000;
-
-const ENROLLMENT = { level: 7, feature: 'enrollment' };
 
 const TABLE = {
   proxies: {
@@ -94,7 +87,6 @@ const TABLE = {
     type: 'switch',
     description:
       'Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered',
-    since: { level: 6, feature: 'holding unregistered guests' },
     flag: '--hold_unregistered',
     column: 'HOLD',
     help: 'Whether an unregistered VM gets HTTP 503 instead of 404 for its cloud-init files, so that the VM retries until you register it',
@@ -107,7 +99,6 @@ const TABLE = {
     type: 'profiles',
     description:
       'When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment',
-    since: ENROLLMENT,
     flag: '--enroll',
     help: 'Automatically register (enroll) each new VM as a host with these profiles, separated by commas. Pass "" to turn enrollment off',
     heading: 'Enrollment',
@@ -117,7 +108,6 @@ const TABLE = {
     type: 'profiles',
     description:
       "Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags",
-    since: ENROLLMENT,
     flag: '--enroll_choices',
     column: 'CHOICES',
     help: "Additional profiles for automatically registered VMs, separated by commas. A new VM gets each listed profile whose name matches one of the VM's tags",
@@ -127,7 +117,6 @@ const TABLE = {
   enrollLimit: {
     type: 'count',
     description: 'The maximum number of enrolled hosts in this network. null: 1000',
-    since: ENROLLMENT,
     flag: '--enroll_limit',
     column: 'LIMIT',
     help: 'Maximum number of automatically registered hosts in this network, or "default" for 1000',
@@ -137,7 +126,6 @@ const TABLE = {
   enrollFqdn: {
     type: 'switch',
     description: 'Whether a new VM named web1.example.com gets that FQDN, and the host name web1',
-    since: { level: 8, feature: 'an FQDN for enrolled VMs' },
     flag: '--enroll_fqdn',
     help: 'Whether an automatically registered VM with a name such as web1.example.com gets that name as its FQDN, and web1 as its hostname',
     column: 'FQDN',
@@ -148,7 +136,6 @@ const TABLE = {
   tenant: {
     type: 'text',
     description: "The network's owner, which becomes the tenant of each newly enrolled host; empty for none",
-    since: { level: 8, feature: 'the tenant of a network' },
     flag: '--tenant',
     help: 'Tenant that owns the network. Hosts that are registered automatically from now on get this tenant. Pass "" for no tenant',
     heading: 'Tenant',

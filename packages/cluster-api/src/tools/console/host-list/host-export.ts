@@ -1,6 +1,5 @@
 import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
-import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
 import { vmNameOf } from '../../shared/hosts/conditions.ts';
 import { csvLine } from '../../shared/spreadsheet-cells.ts';
@@ -26,11 +25,6 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   instance_id: ({ instanceId }) => instanceId,
   boot_files: ({ files }) => files.join(' '),
   mac_addresses: ({ macs = [] }) => macs.join(' '),
-  ...Object.fromEntries(
-    HOST_MEMBERS.flatMap(([name, { since, type, flag }]) =>
-      since && type === 'text' ? [[flag.slice(2), (host: RosterHost) => host[name] ?? '']] : [],
-    ),
-  ),
   profiles: ({ profiles = [] }) => profiles.join(' '),
   enrolled_vm: (host) => vmNameOf(host) ?? '',
 };

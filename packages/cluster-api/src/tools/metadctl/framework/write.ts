@@ -250,9 +250,7 @@ export function joinWarnings(previewed: readonly string[], results: readonly Wri
 
 export const NO_UNDO = 'if you make this write, metadctl undo will not be able to reverse it';
 
-export function undoAdvice({ version, isFinal, isUndoBlocked }: WriteResult): string {
-  if (isUndoBlocked)
-    return "This can't be undone yet: returning an address to its previous owner needs feature level 4. Upgrade all nodes first.";
+export function undoAdvice({ version, isFinal }: WriteResult): string {
   return isFinal
     ? "This can't be undone, because the history did not have enough space to keep the removed content."
     : `To reverse this, run metadctl undo ${version}.`;
