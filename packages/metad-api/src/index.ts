@@ -13,9 +13,9 @@ export { type Answer, answerOf } from './core/http/answer.ts';
 export type { ApiRequest } from './core/http/api-request.ts';
 export {
   Budget,
-  type BudgetAccount as Claimant,
+  type BudgetAccount,
   type BudgetUse,
-  budgetAccountAt as claimantAt,
+  budgetAccountAt,
   type Share,
 } from './core/http/budget.ts';
 export { canonicalAddress, isAddressRange } from './core/http/ip-address.ts';
@@ -37,7 +37,7 @@ export {
 export { describePathExcess, findPathExcess, type PathLimits } from './core/http/target.ts';
 export { Transfers, type TransfersInUse } from './core/http/transfers.ts';
 export type { MetricsPage } from './core/manage/routes/node-routes.ts';
-export type { BudgetAccounts as Claimants } from './core/metadata/budget-accounts.ts';
+export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
 export { createPortApp } from './core/middleware/port-app.ts';
 export { findServingProblem } from './core/read/freshness.ts';
 export type {
@@ -50,31 +50,12 @@ export type {
 export type { Content, PortApp, PortOptions, ProblemForm, Result } from './core/routing/context.ts';
 export { createGuard, type GuardOptions } from './core/routing/guard.ts';
 export { checkDocument } from './core/routing/invalid.ts';
-export { parseJsonBody } from './core/routing/json-body.ts';
+export { parseJson } from './core/routing/json-body.ts';
 export { nodeListener } from './core/routing/node-listener.ts';
 export { respond } from './core/routing/respond.ts';
 export { CONSISTENCY, needs } from './core/routing/schemas.ts';
 export { DEFAULT_METAD_SETTINGS, type MetadSettings } from './core/settings.ts';
 export type { Clock } from './core/wait/deadlines.ts';
-export {
-  type BodySource,
-  BodyText,
-  createPortGuard,
-  createRouteApp,
-  createTokenCheck,
-  endWith,
-  healthRoute,
-  inviteBody,
-  inviteOnRead,
-  nodeBody,
-  type RefusalReason,
-  type Route,
-  type RouteApp,
-  type RouteRequest,
-  readBody,
-  route,
-  webBody,
-} from './deprecated.ts';
 export type { AccessEntry, MalformedRequest } from './features/request-log/recorder.ts';
 export type { ReadsWithoutToken } from './features/sessions/sessions.ts';
 export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';

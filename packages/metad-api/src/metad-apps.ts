@@ -3,12 +3,13 @@ import type { Socket } from 'node:net';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { GatewayStatus, NetworkEnrollment } from './client/managed-gateways.ts';
 import { createCoreParts, createStateParts } from './core/core-parts.ts';
+import type { ApiRequest, ResponseWriter } from './core/http/api-request.ts';
 import type { BudgetAccount, BudgetUse } from './core/http/budget.ts';
 import { NodeExchange } from './core/http/node-http.ts';
 import { type AuditEntry, MALFORMED_ROUTE, Observer, type RequestReport } from './core/http/observer.ts';
 import { type Checked, STATUS_OF } from './core/http/problem.ts';
 import type { TransfersInUse } from './core/http/transfers.ts';
-import { createManageApp, type RouteContext } from './core/manage/manage-app.ts';
+import { createManageApp, type ManageApp, type RouteContext } from './core/manage/manage-app.ts';
 import type { MetricsPage } from './core/manage/routes/node-routes.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './core/metadata/budget-accounts.ts';
 import { MetadataApi } from './core/metadata/metadata-api.ts';
@@ -21,7 +22,6 @@ import type { Guard, GuardOptions } from './core/routing/guard.ts';
 import type { MetadSettings } from './core/settings.ts';
 import { inTurns } from './core/steps.ts';
 import type { Clock } from './core/wait/deadlines.ts';
-import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { batchRoute } from './features/batches/batch-route.ts';
 import { BOOT_VIEWS } from './features/boot-files/boot-files.ts';
 import { createBootPolicy } from './features/boot-files/requests/boot-policy.ts';
@@ -82,7 +82,10 @@ import { type ReadsWithoutToken, Sessions } from './features/sessions/sessions.t
 import { reviewWrite } from './features/write-review/write-review.ts';
 
 /** The metadata API and the manage API of one node, and the figures that a daemon needs for its metrics. */
-export interface MetadApps extends CompatibleMembers {
+export interface MetadApps {
+  /** Responds to a request of the metadata API, independent of `node:http`. */
+  readonly metadata: (request: ApiRequest, writer: ResponseWriter) => void;
+  readonly manage: ManageApp;
   /** The metadata API for a `node:http` server. */
   readonly metadataListener: RequestListener;
   /** Like `metadataListener`, for a server whose clients are all in this network. It trusts no proxy. */
@@ -196,8 +199,6 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
-  /** @deprecated Add routes to `manage.app`. */
-  readonly routes?: readonly Route[];
 }
 
 /**
@@ -283,10 +284,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 
   const held = () => waits.used + catchUp.count + feedCatchUp.count + historyWaits.budget.used;
   return {
-    ...compatibleMembers(
-      { metadata: (request, writer) => metadata.handle(request, writer), manage, claimants },
-      dependencies.routes,
-    ),
+    metadata: (request, writer) => metadata.handle(request, writer),
+    manage,
     metadataListener: listenerOf({ metadata, relayed }, claimants),
     networkListener(network) {
       callers.addListener(network);

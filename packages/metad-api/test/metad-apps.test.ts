@@ -20,3 +20,10 @@ test('uses a guard that is a method of a class', async () => {
   const { port } = await listening(apps.manage.listener);
   expect((await fetch(`http://127.0.0.1:${port}/v1/data`)).status).toBe(403);
 });
+
+test('refuses a token in a setting that does not exist', () => {
+  const replica = new InProcessReplica();
+  onTestFinished(() => replica.close());
+  const settings = { ...DEFAULT_METAD_SETTINGS, manageToken: 'secret' };
+  expect(() => createMetadApps({ replica, settings })).toThrow('manageTokens');
+});

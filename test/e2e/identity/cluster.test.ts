@@ -70,10 +70,6 @@ beforeAll(async () => {
   await cluster.listening(LEARNER);
   await waitUntil(async () => 'Ok' in (await cluster.addLearner(1, LEARNER)), 'the learner');
   await cluster.ready(LEARNER);
-  await waitUntil(
-    async () => (await cluster.manage(1, 'GET', '/v1/identity')).status === 200,
-    'the feature level',
-  );
 });
 
 test('after the setup every node gives tokens that every node and metadctl verify', async () => {

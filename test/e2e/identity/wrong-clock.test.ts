@@ -1,4 +1,4 @@
-import { CORRECTED_TIME_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { LocalIssuer } from './local-issuer.ts';
 
@@ -6,9 +6,9 @@ import { LocalIssuer } from './local-issuer.ts';
 
 const DAY = 86_400;
 
-async function open(level = CORRECTED_TIME_LEVEL): Promise<LocalIssuer> {
+async function open(): Promise<LocalIssuer> {
   const issuer = await LocalIssuer.open([1, 2]);
-  issuer.port.replica.applyAll([{ type: 'setFeatureLevel', level }]);
+  issuer.port.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   return issuer;
 }
 
@@ -79,12 +79,4 @@ test('a rotation between the correction and the new dates leads to new keys', as
     'retired',
     'signing',
   ]);
-});
-
-test('below the feature level, no node proposes new dates', async () => {
-  const issuer = await open(CORRECTED_TIME_LEVEL - 1);
-  const writes = issuer.port.replica.writes.length;
-  await jump(issuer, -1);
-  expect(issuer.port.replica.writes).toHaveLength(writes);
-  expect(await issuer.claims()).not.toBeNull();
 });

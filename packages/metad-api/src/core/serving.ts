@@ -34,7 +34,7 @@ export function servingOf(facts: ServingFacts): Serving {
   return waitsFor ? { state, reason: 'noCluster', detail: waitsFor } : { state, reason: 'catchingUp' };
 }
 
-/** The messages for the clients of a node that does not serve. Nodes up to release 0.9.0 match that of `damaged`. */
+/** The messages for the clients of a node that does not serve. */
 export const NOT_SERVING = {
   quarantined: 'this node is quarantined and serves no requests: ask another one',
   damaged: 'the state of this node is damaged and being repaired: ask another one',

@@ -56,8 +56,6 @@ export interface MetadSettings {
    * unless the cluster has stored credentials.
    */
   readonly manageTokens: readonly string[];
-  /** @deprecated Use `manageTokens`. */
-  readonly manageToken?: string | null;
   /** Host names under which the manage port may be called, in lower case. Addresses and `localhost` are always allowed. */
   readonly allowedHosts: readonly string[];
   /** Maximum memory for cached responses. */
@@ -87,7 +85,6 @@ export const DEFAULT_METAD_SETTINGS: MetadSettings = {
   waitJitterSeconds: 0,
   catchUpTimeoutMs: 5000,
   manageTokens: [],
-  manageToken: null,
   allowedHosts: [],
   maxAnswerCacheBytes: 64 * 1024 * 1024,
   maxCachedClients: 32_768,
@@ -95,8 +92,10 @@ export const DEFAULT_METAD_SETTINGS: MetadSettings = {
   maxWindowBytes: 8 * 1024 * 1024,
 };
 
-/** Fills in the defaults, and adds the deprecated `manageToken` to `manageTokens`. */
+/** Fills in the defaults. */
 export function completeSettings(given: MetadSettings): MetadSettings {
-  const { manageToken, ...settings } = { ...DEFAULT_METAD_SETTINGS, ...given };
-  return { ...settings, manageTokens: settings.manageTokens.concat(manageToken ?? []) };
+  // Ignoring this key would leave the manage API open.
+  if ('manageToken' in given && given.manageToken)
+    throw new TypeError('there is no setting manageToken; pass the token in the list manageTokens');
+  return { ...DEFAULT_METAD_SETTINGS, ...given };
 }

@@ -24,7 +24,7 @@ export interface Hypervisor {
   key: string;
   address: string;
   nodes: readonly number[];
-  /** Null: release 0.6.0. */
+  /** Null: it sends no report. */
   report: object | null;
   /** Makes the list of all its VMs, when a node asks for it. */
   inventory?: () => { readonly uuids: readonly string[]; readonly problem?: string } | null;

@@ -1,15 +1,16 @@
-import { isUtf8 } from 'node:buffer';
 import type { ApiRequest } from '../http/api-request.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import type { Identity } from './credential.ts';
 
-/**
- * Decodes the header `X-Metad-Author`. Node.js reads headers as Latin-1, but most clients send UTF-8, and only some
- * Latin-1.
- */
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+
+/** Decodes the header `X-Metad-Author`, which Node.js has read as Latin-1. The result is empty unless it is UTF-8. */
 export function decodeAuthor(header: string): string {
-  const bytes = Buffer.from(header, 'latin1');
-  return isUtf8(bytes) ? bytes.toString() : header;
+  try {
+    return utf8.decode(Buffer.from(header, 'latin1'));
+  } catch {
+    return '';
+  }
 }
 
 export function isAuthor(name: string): boolean {

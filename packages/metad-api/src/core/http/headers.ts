@@ -7,7 +7,7 @@ export const REQUEST_ID_HEADER = 'X-Metad-RequestID';
 export const VERSION_HEADER = 'X-Metad-Version';
 /** Contains the machine-readable reason for an error of the metadata API. */
 export const ERROR_HEADER = 'X-Metad-Error';
-/** `true` on a response whose body is `{version, stale, value}`. An older node ignores `envelope=true`. */
+/** `true` on a response whose body is `{version, stale, value}`. */
 export const ENVELOPE_HEADER = 'X-Metad-Envelope';
 /** Set on the response to a write that cannot be undone. */
 export const UNDO_HEADER = 'X-Metad-Undo';

@@ -1,4 +1,3 @@
-import { TextDecoder } from 'node:util';
 import type { ApiRequest, BodyEnd, BodySink } from './api-request.ts';
 import type { Budget, Share } from './budget.ts';
 import { type Checked, CLIENT_GONE, invalidJson, ok, type Problem, refuse, tooLarge } from './problem.ts';
@@ -37,7 +36,9 @@ class BodyCollector implements BodySink {
   readonly #limits: BodyLimits;
   readonly #announced: number;
   readonly #resolve: (text: Checked<string>) => void;
-  #text = new BodyText();
+  readonly #decoder = new TextDecoder('utf-8', { fatal: true });
+  /** Null if the body is not UTF-8, or is not kept. */
+  #text: string | null = '';
   #bytes = 0;
   /**
    * The share that the first chunk was charged to. It is kept, because the request's budget account (`claimant`)
@@ -63,8 +64,8 @@ class BodyCollector implements BodySink {
   take(chunk: Uint8Array): boolean {
     this.#bytes += chunk.byteLength;
     const isKept = !this.#isTooLarge && (this.#bytes <= FREE_BYTES || this.#charge(chunk.byteLength));
-    if (isKept) this.#text.add(chunk);
-    else this.#text = new BodyText();
+    if (isKept) this.#decode(chunk);
+    else this.#text = null;
     return this.#excess === null && this.#bytes <= this.#limits.maxBytes * DROPPED_MULTIPLE;
   }
 
@@ -72,7 +73,23 @@ class BodyCollector implements BodySink {
     if (how === 'brokenOff') this.#resolve(refuse(CLIENT_GONE));
     else if (this.#isTooLarge)
       this.#resolve(refuse(tooLarge(`the body is larger than ${this.#limits.maxBytes} bytes`)));
-    else this.#resolve(this.#excess === null ? this.#text.end() : refuse(this.#excess));
+    else this.#resolve(this.#excess === null ? this.#finish() : refuse(this.#excess));
+  }
+
+  #finish(): Checked<string> {
+    this.#decode();
+    return this.#text === null ? refuse(invalidJson('the body is not valid UTF-8')) : ok(this.#text);
+  }
+
+  /** Decodes the next chunk, or ends the text. Chunks are not kept, because each takes about a hundred bytes more. */
+  #decode(chunk?: Uint8Array): void {
+    if (this.#text === null) return;
+    try {
+      this.#text += this.#decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch (error) {
+      if (!(error instanceof TypeError)) throw error;
+      this.#text = null;
+    }
   }
 
   get #isTooLarge(): boolean {
@@ -92,56 +109,5 @@ class BodyCollector implements BodySink {
     this.#share = share;
     this.#charged += bytes;
     return true;
-  }
-}
-
-/** Invalid bytes are an error. By default they would be replaced, and the wrong text stored. */
-const STRICT = { fatal: true } as const;
-const utf8 = new TextDecoder('utf-8', STRICT);
-
-/**
- * Decodes a body chunk by chunk. Most bodies have one chunk, which is decoded as a whole. Chunks of longer bodies are
- * decoded immediately and not kept: a client may send single bytes, and each chunk takes about a hundred bytes of
- * memory.
- */
-export class BodyText {
-  #firstChunk: Uint8Array | null = null;
-  #decoder: TextDecoder | null = null;
-  #text = '';
-  #isMalformed = false;
-
-  add(chunk: Uint8Array): void {
-    if (this.#isMalformed) return;
-    if (this.#decoder === null && this.#firstChunk === null) {
-      this.#firstChunk = chunk;
-      return;
-    }
-    this.#decoder ??= this.#beginPieces();
-    this.#take(this.#decoder, chunk, { stream: true });
-  }
-
-  /** Returns the whole text, or a problem if it is not UTF-8. */
-  end(): Checked<string> {
-    if (this.#decoder !== null) this.#take(this.#decoder, undefined, { stream: false });
-    else if (this.#firstChunk !== null) this.#take(utf8, this.#firstChunk, { stream: false });
-    return this.#isMalformed ? refuse(invalidJson('the body is not valid UTF-8')) : ok(this.#text);
-  }
-
-  #beginPieces(): TextDecoder {
-    const decoder = new TextDecoder('utf-8', STRICT);
-    if (this.#firstChunk !== null) this.#take(decoder, this.#firstChunk, { stream: true });
-    this.#firstChunk = null;
-    return decoder;
-  }
-
-  #take(decoder: TextDecoder, chunk: Uint8Array | undefined, options: { readonly stream: boolean }): void {
-    if (this.#isMalformed) return;
-    try {
-      this.#text += decoder.decode(chunk, options);
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error;
-      this.#isMalformed = true;
-      this.#text = '';
-    }
   }
 }

@@ -10,30 +10,10 @@ import { namesIn } from '../routing/schemas.ts';
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
 /**
- * Only the host routes refuse these parameters when they do not support them. Release 0.2.0 ignored the parameters, so
- * a refusal on the other routes would break requests that used to work.
- */
-const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
-/**
- * No route refuses these parameters, because an earlier release ignored them everywhere. They only select what a read
- * shows.
- */
-const LATER_PARAMETERS = [
-  'max_delay_ms',
-  'host',
-  'unknown',
-  'state',
-  'active',
-  'reach',
-  'profile',
-  'conditions',
-  'hidden',
-];
-/**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
  * are treated as absent.
  */
-const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile'];
+const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile', 'tenant'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
 export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | null {
@@ -73,7 +53,7 @@ function findEscape(target: string, { basePath }: Endpoint, endpoints: Endpoints
 /**
  * Refuses a parameter that this route does not have, but another one does. A client that sends such a parameter relies
  * on it: a DELETE that ignored `subs` (the children to delete) would delete too much. Any other parameter that the route
- * ignores gets a warning, because a refusal would break requests that used to work.
+ * ignores gets a warning.
  */
 function checkParameters(
   c: PortContext,
@@ -86,12 +66,9 @@ function checkParameters(
   const own = namesIn(declared.request?.query);
   const known = [PRETTY, ...own, ...(declared.parameters ?? []).map((one) => Object(one).name)];
   const unknown = [...new Set(query.keys())].filter((one) => !known.includes(one));
-  const tolerated = [...LATER_PARAMETERS, ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS)];
-  const refused = unknown.find((one) => endpoints.hasParameter(one) && !tolerated.includes(one));
+  const refused = unknown.find((one) => endpoints.hasParameter(one));
   if (refused !== undefined) return badRequest(`${route} has no parameter "${refused}"`);
-  // Up to release 0.7.0, only `/v1/roster` had `tenant`, and it accepted an empty value.
-  const selectors = basePath === '/v1/roster' ? SELECTORS : [...SELECTORS, 'tenant'];
-  const empty = selectors.find((one) => query.get(one) === '' && own.includes(one));
+  const empty = SELECTORS.find((one) => query.get(one) === '' && own.includes(one));
   if (empty !== undefined)
     return badParameter(empty, 'the value is empty; give one, or leave the parameter out');
   if (unknown.length > 0)

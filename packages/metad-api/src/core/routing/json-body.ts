@@ -1,5 +1,4 @@
 import { type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
-import { type StatusChecked, withStatus } from '../http/problem-status.ts';
 import { finish } from '../steps.ts';
 import { measureShape } from './json-shape.ts';
 
@@ -30,11 +29,6 @@ export type JsonValue = JsonScalar | readonly JsonValue[] | JsonObject;
 export function parseJson(text: string): Checked<JsonValue> {
   const shape = finish(measureShape(text, ANY_SIZE));
   return shape.type === 'ok' ? parseAtOnce(text) : shape;
-}
-
-/** `parseJson` as the package exports it: a problem also has the deprecated `status`. */
-export function parseJsonBody(text: string): StatusChecked<JsonValue> {
-  return withStatus(parseJson(text));
 }
 
 const ANY_SIZE = { maxValues: Infinity, maxBranches: Infinity, maxItems: Infinity };

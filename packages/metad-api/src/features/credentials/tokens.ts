@@ -56,7 +56,7 @@ export function removalOf(view: StateView, credentials: readonly CredentialSetti
     .map((setting) => [setting, '']);
 }
 
-/** The setting with the key of the request that created a token. Earlier releases refuse new fields in a credential. */
+/** The setting with the key of the request that created a token. */
 function originOf(setting: string): string {
   return `origin/${setting}`;
 }

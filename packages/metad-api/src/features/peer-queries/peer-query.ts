@@ -17,15 +17,9 @@ export const COUNT = z.int().min(0);
 export const NAME = z.string().max(128);
 export const MACHINE = z.string().max(512);
 
-/**
- * `detailed` adds each request's proxy, whether it had a session token, and which versions its guest says it
- * has applied. Release 0.4.0 can't read those fields, and omits the flag.
- */
-const REQUEST_QUERY = z.object({ detailed: z.boolean().optional() });
-
 const QUERY = z.discriminatedUnion('kind', [
   /** Requests the records of these clients, from the index `from` on. */
-  REQUEST_QUERY.extend({
+  z.object({
     kind: z.literal('clients'),
     clients: z.array(NAME).max(MAX_CLIENTS_PER_QUERY),
     from: COUNT,
@@ -36,12 +30,12 @@ const QUERY = z.discriminatedUnion('kind', [
     machines: z.array(MACHINE).max(MAX_CLIENTS_PER_QUERY).optional(),
   }),
   /** Requests the records of addresses without a host, a mapping or rules, from the serial number `from` on. */
-  REQUEST_QUERY.extend({ kind: z.literal('unregistered'), from: COUNT }),
+  z.object({ kind: z.literal('unregistered'), from: COUNT }),
   /**
    * Selects the newest requests. With `ofNobody`: only the last request of each address that has no host, mapping,
    * rules or range, and of each guest of a range that was told to wait for its registration.
    */
-  REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
+  z.object({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
   /** Queries when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
   z.object({ kind: z.literal('guests'), guestsFrom: COUNT }),
   /** Queries when each gateway was last seen, and since when it has had these NICs: see gateways/gateway-queries.ts. */
@@ -58,32 +52,14 @@ export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' } | GatewayQuery>
 
 /** Compiled, because a rollout sends each member the names of all hosts. */
 const COMPILED_QUERY = z.compile(QUERY);
-const RECEIVED_QUERY = z.preprocess(addKindToOlderQuery, COMPILED_QUERY);
 
-/** Returns the text of a query, in a form that older releases understand too. */
+/** Returns the text of a query. */
 export function writeQuery(query: PeerQuery): string {
-  return JSON.stringify({ ...query, ...fieldsForOlderReleases(query) });
+  // Nodes of 0.10.0 omit the details of requests without `detailed`. Delete the field once 0.10.0 is not supported.
+  return JSON.stringify({ ...query, detailed: true });
 }
 
-/** Parses a query of this release or an older one. Returns null if it is malformed, or of an unknown kind. */
+/** Returns null if the query is malformed, or of an unknown kind. */
 export function readQuery(text: string): PeerQuery | null {
-  return parseWithSchema(RECEIVED_QUERY, text);
-}
-
-/**
- * Releases up to 0.5.0 ignore `kind` and read `type`, which has no value for the guest query:
- *
- * - 0.5.0 recognises a guest query by its `guestsFrom`, but only if the whole text has at most 100 characters. That must
- *   hold for the largest cursor too, so there is little space for more fields.
- * - 0.4.0 has no guest query. It would not respond to an unknown `type`, and would look like a node that is down. So the guest
- *   query is also a valid query about no clients. The response to that tells `queryGuests` that the node is too old.
- */
-function fieldsForOlderReleases({ kind }: PeerQuery): object {
-  return kind === 'guests' ? { type: 'clients', clients: [], from: 0 } : { type: kind };
-}
-
-/** Converts a query of release 0.5.0 or 0.4.0, which has no `kind`. Any other value is returned unchanged. */
-function addKindToOlderQuery(query: unknown): unknown {
-  if (typeof query !== 'object' || query === null || 'kind' in query || !('type' in query)) return query;
-  return { ...query, kind: 'guestsFrom' in query ? 'guests' : query.type };
+  return parseWithSchema(COMPILED_QUERY, text);
 }

@@ -186,8 +186,7 @@ export class GuestReports {
         writeOf([{ type: 'addReport', address, tenure: reporter.leaseId, instanceId, part, value }]),
       );
       if (outcome.type === 'refused' && outcome.reason === 'forbidden') return NOT_PASSED_ON;
-      // The report may be stored whatever the outcome: a leader of release 0.4.0 refuses a write that a learner sends
-      // again, even if it has applied the first one.
+      // The report may have been stored even if the outcome is unknown.
       stored = this.#readStored(request, reporter, part);
       // The outcome's own message describes the cluster, which a guest must not learn about.
       if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)

@@ -19,8 +19,8 @@ export const HANDOVER =
   "the client's address passed to another host, or its identity changed, while the request was open";
 
 /**
- * The reason for the 503 of `holdUnregistered`. The guest is told this one. Between nodes of all releases, this text is
- * also the code of that refusal, so it must never change.
+ * The reason for the 503 of `holdUnregistered`. The guest is told this one. Nodes of 0.10.0 compare this
+ * text in peer queries, so it can change only once 0.10.0 is not supported.
  */
 export const HELD_GUEST =
   'no host had this address at the time, and its network holds unregistered guests back';

@@ -24,7 +24,7 @@ import { type GuestStatusTracker, HELD } from './guest-status.ts';
 import { explainError, explainMissing, explainUnknownClient, HANDOVER } from './reasons.ts';
 import type { RequestLog } from './request-log.ts';
 
-/** A longer path or reason is cut, and ends with `CUT`. The reason of an `EnrollmentRefusal` is cut only for older peers. */
+/** A longer path or reason is cut, and ends with `CUT`. */
 export const MAX_TEXT_CHARACTERS = 160;
 export const CUT = '…';
 

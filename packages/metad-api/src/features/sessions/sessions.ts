@@ -35,8 +35,8 @@ export const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
 const MAX_TTL_SECONDS = 6 * 60 * 60;
 /**
- * A token with more time left is refused: it was created while the cluster's time was ahead. The margin is for nodes of
- * older releases, which use their own clocks.
+ * A token with more time left is refused: it was created while the cluster's time was ahead. The margin allows for
+ * differences between the nodes' estimates of that time.
  */
 const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
 
@@ -352,8 +352,7 @@ export function hasToken(request: Sender): boolean {
 /**
  * Returns the text for which a client's tokens are signed: the client and the id of its address lease. So a token is
  * useless to the next owner of the address. If the address has no host, or was bound by a mapping (`bindsTokens` is
- * false), the text is the client alone, as in release 0.2.0. So the tokens of that release stay valid during an
- * upgrade.
+ * false), the text is the client alone.
  */
 function subjectOf(client: string, owner: Owner | null): string {
   return owner?.bindsTokens ? `${client} ${owner.leaseId}` : client;

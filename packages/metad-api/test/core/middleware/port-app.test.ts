@@ -1,11 +1,12 @@
+import { createRoute } from '@hono/zod-openapi';
 import { describe, expect, test, vi } from 'vitest';
-import { z } from 'zod';
 import { waitFor } from '../../../../../test/wait-for.ts';
 import { ADMIN } from '../../../src/core/credentials/credential.ts';
 import { Observer } from '../../../src/core/http/observer.ts';
 import { Transfers } from '../../../src/core/http/transfers.ts';
 import { manageErrorFormat } from '../../../src/core/manage/base/common.ts';
-import { createRouteApp, route } from '../../../src/index.ts';
+import { addRoute } from '../../../src/core/routing/add-route.ts';
+import { createPortApp, needs, nodeListener, respond } from '../../../src/index.ts';
 import { listening } from '../../support/listening.ts';
 import { JSON_TYPE, TestNode } from '../../support/test-node.ts';
 
@@ -105,18 +106,8 @@ describe('a route', () => {
   /** Serves one route with a stream, and collects the reported errors and statuses. */
   async function serve(source: () => ReadableStream<Uint8Array>) {
     const [errors, statuses]: [unknown[], number[]] = [[], []];
-    const one = route({
-      method: 'GET',
-      path: '/stream',
-      tag: 'test',
-      summary: 'Stream',
-      scope: 'read',
-      answers: { 200: { description: 'A stream', content: { 'text/plain': z.string() } } },
-      handle: () => ({ headers: { 'Content-Type': 'text/plain' }, stream: source() }),
-    });
-    const { listener } = createRouteApp({
+    const app = createPortApp({
       name: 'cluster',
-      routes: [one],
       problems: manageErrorFormat({ version: 0 as never }),
       observer: new Observer({
         onError: (error) => errors.push(error),
@@ -126,7 +117,11 @@ describe('a route', () => {
       transfers: new Transfers({ maxReceivedBytes: 100 }),
       limits: { maxBodyBytes: 100, maxPathBytes: 100, maxPathDepth: 10 },
     });
-    const { port } = await listening(listener);
+    const responses = { 200: { description: 'A stream' } };
+    addRoute(app, createRoute({ method: 'get', path: '/stream', ...needs(['read']), responses }), (c) =>
+      respond(c, { headers: { 'Content-Type': 'text/plain' }, stream: source() }),
+    );
+    const { port } = await listening(nodeListener(app));
     return { errors, statuses, ask: () => fetch(`http://127.0.0.1:${port}/stream`) };
   }
 

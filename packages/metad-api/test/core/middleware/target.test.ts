@@ -15,14 +15,12 @@ test('each route that needs a scope names a parameter that it ignores', async ()
   }
 });
 
-test('a parameter that an earlier release has ignored is still no error', async () => {
+test('a parameter of another route and an empty filter are refused, and an unknown parameter is ignored', async () => {
   const node = new ObservedNode();
-  const response = await node.manage('GET', '/v1/hosts?state=failed&%0A%E2%82%AC=1');
-  expect([response.status, ...listIn(response)]).toEqual([
-    200,
-    'GET /v1/hosts ignores "state", "\\n€" in the query',
-  ]);
-  expect((await node.manage('GET', '/v1/roster?conditions=true&tenant=')).status).toBe(200);
+  const response = await node.manage('GET', '/v1/hosts?%0A%E2%82%AC=1');
+  expect([response.status, ...listIn(response)]).toEqual([200, 'GET /v1/hosts ignores "\\n€" in the query']);
+  for (const target of ['/v1/hosts?state=failed', '/v1/data?prefix=a', '/v1/roster?tenant='])
+    expect((await node.manage('GET', target)).status, target).toBe(400);
   expect(listIn(await node.manage('GET', '/v1/hosts?limit=1'))).toEqual([]);
 });
 

@@ -9,16 +9,9 @@ import { streamText } from 'hono/streaming';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { addRoute } from '../../../src/core/routing/add-route.ts';
-import {
-  answerOf,
-  createMetadApps,
-  DEFAULT_METAD_SETTINGS,
-  needs,
-  respond,
-  route,
-} from '../../../src/index.ts';
+import { answerOf, needs, respond } from '../../../src/index.ts';
 import { listening } from '../../support/listening.ts';
-import { requestOf, TestNode } from '../../support/test-node.ts';
+import { TestNode } from '../../support/test-node.ts';
 
 // The manage port is an ordinary Hono app, over real sockets.
 
@@ -96,37 +89,6 @@ test.for([
   expect((await raw(head)).split('\r\n')).toEqual(
     expect.arrayContaining(['HTTP/1.1 200 OK', 'X-Metad-Version: 1', 'ETag: "1.text"']),
   );
-});
-
-test('a route and a caller written for 0.2.0 work', async () => {
-  const echo = route({
-    ...({
-      method: 'POST',
-      path: '/echo/:path{[^]+}',
-      tag: 'test',
-      summary: 'Echo',
-      scope: 'write',
-      answers: {},
-    } as const),
-    query: z.object({ n: z.string().default('none') }),
-    headers: z.object({ 'x-name': z.string() }),
-    body: z.array(z.int()),
-    handle: ({ path, query, headers, body, form }) =>
-      answerOf({ form, body: [path, query.n, headers['x-name'], body].join(), version: null }),
-  });
-  const apps = createMetadApps({
-    replica: new TestNode().replica,
-    settings: DEFAULT_METAD_SETTINGS,
-    routes: [echo],
-  });
-  const post = (body: unknown) =>
-    new Promise((answer, abort) => {
-      const request = requestOf('/echo/a?n=', { method: 'POST', headers: { 'x-name': 'b' }, body });
-      apps.manage.handle(request, { answer, abort, stream: async () => abort() });
-    });
-  expect(await post([1])).toMatchObject({ status: 200, body: '/a,none,b,1', length: 11 });
-  expect(await post(['x'])).toMatchObject({ status: 400 });
-  apps.stop();
 });
 
 test('no handler runs under the scope of another route, or under none', async () => {

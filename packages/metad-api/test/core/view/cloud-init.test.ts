@@ -102,7 +102,7 @@ test('the OpenStack data source', async () => {
   });
 });
 
-test('a client that asks a branch for JSON gets each file as a string, as the client of release 0.2.0 expects', async () => {
+test('a client that asks a branch for JSON gets each file as a string', async () => {
   const node = await nodeWith({ 'meta-data': { 'instance-id': 'i-1' } });
   const headers = { Accept: 'application/json' };
   const response = await node.metadata('/openstack/latest/meta_data.json', { headers });

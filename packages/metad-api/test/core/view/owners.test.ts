@@ -120,7 +120,7 @@ test('a guest that waits before its registration gets its data, and only those',
   await expectFarewell(stream, null, 'old');
 });
 
-test('a client of the Metad API keeps its stream and its token of release 0.2.0 until a takeover', async () => {
+test('a client of the Metad API keeps its stream and its token until a takeover', async () => {
   const node = new TenantNode();
   await node.write('PUT', '/v1/data', {
     nodes: { a: { secret: 'a' }, b: { secret: 'b' } },

@@ -94,10 +94,9 @@ test.for<[string, TestVm, RegExp, object?]>([
   expect(reason).toMatch(/^not enrolled: /);
   const seen = { address: refused.nics[0], identified: true, host: null, vm: refused.name, reason };
   expect(await cluster.unknown()).toMatchObject([seen]);
-  // Tools get the same from the code alone as those of release 0.7.0 get from the words.
+  // Tools get the reason from the code alone.
   const { requests } = await cluster.get<GuestRequests>('/v1/requests?unknown=true');
   const advice = requests.map((request) => enrollmentAdvice({ ...request, reason: 'other words' }));
-  expect(advice).toEqual([enrollmentAdvice({ reason })]);
   expect(`${advice[0]?.problem}; ${advice[0]?.remedy}`).toBe(reason);
   cluster.hypervisor.report = reportOf(refused);
   await cluster.probe(cluster.hypervisor, 1);

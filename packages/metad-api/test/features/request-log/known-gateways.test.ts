@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { MetadApps } from '../../../src/metad-apps.ts';
 import { NIC, newGatewayKey } from '../../support/gateway-node.ts';
 import { listening } from '../../support/listening.ts';
@@ -79,7 +79,7 @@ test('migrations that exhaust the quota of paths leave no gap in a rollout', asy
   expect(await node.states(version)).toEqual({ web: 'delivered' });
 });
 
-test('a page has a record for each place, which is all that release 0.6.0 can read', async () => {
+test('a page has a record for each place', async () => {
   const { second, connect } = await open();
   await (await connect('hv1', second))('web', NAME);
   await (await connect('hv2', second))('copy', SECRET);
@@ -88,15 +88,4 @@ test('a page has a record for each place, which is all that release 0.6.0 can re
     { client: NIC, place: { gateway: 'hv2', vm: 'copy' }, requests: [expect.arrayContaining([SECRET])] },
     { client: NIC, place: { gateway: 'hv1', vm: 'web' }, requests: [expect.arrayContaining([NAME])] },
   ]);
-});
-
-test('of the lines from a node of release 0.6.0, only the newest names a VM', async () => {
-  const { second, connect, lines } = await open();
-  await (await connect('hv1', second))('web', SECRET, NAME);
-  const answer = second.observations.answer.bind(second.observations);
-  vi.spyOn(second.observations, 'answer').mockImplementation(async (query) =>
-    (await answer(query)).replace('"exactPlaces":true,', ''),
-  );
-  for (const query of ['host=web', ''])
-    expect(await lines(query)).toEqual([`web hv1 ${NAME} 1`, `undefined undefined ${SECRET} 1`]);
 });

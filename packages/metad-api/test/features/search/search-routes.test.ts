@@ -1,13 +1,9 @@
-import type { RequestListener } from 'node:http';
 import type { Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
-import { MetadManageClient } from '../../../src/client/index.ts';
+import { expect, test } from 'vitest';
 import { finish, MAX_STEP_LEAVES } from '../../../src/core/steps.ts';
 import { MAX_PAGE_STEPS, readNames, search } from '../../../src/features/search/data-search.ts';
-import { listening } from '../../support/listening.ts';
 import { ManagePort } from '../../support/manage-port.ts';
-import { TestNode } from '../../support/test-node.ts';
 
 interface Page {
   readonly names?: string[];
@@ -20,12 +16,6 @@ async function pagesOf(port: ManagePort, target: string): Promise<Page[]> {
   for (let cursor = pages[0]?.cursor; cursor; cursor = pages.at(-1)?.cursor)
     pages.push(await port.get(`${target}&cursor=${cursor}`));
   return pages;
-}
-
-async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = [];
-  for await (const item of items) all.push(item);
-  return all;
 }
 
 test('pages of names have each name of the tree once, in the order of the leaves', async () => {
@@ -130,25 +120,4 @@ test('large values end a page early', () => {
   const tree = endlessTree('v'.repeat(100_000));
   expect(finish(search(tree, FIRST_PAGE, 'v')).items).toHaveLength(3);
   expect(finish(readNames(tree, FIRST_PAGE, '')).items.length).toBeLessThan(200);
-});
-
-test.each([0, 1, 9])('the client gets the same if an older node takes over after %i pages', async (pages) => {
-  const node = new TestNode();
-  let left = 0;
-  const listener: RequestListener = (request, response) => {
-    const isNew = /^\/v1\/(names|search)/.test(request.url ?? '');
-    if (isNew && left-- <= 0) response.writeHead(404).end();
-    else node.apps.manage.listener(request, response);
-  };
-  const { port } = await listening(listener);
-  const manage = new MetadManageClient({ endpoints: [`http://127.0.0.1:${port}`] });
-  onTestFinished(() => manage.close());
-  const names = Array.from({ length: 1002 }, (_, at) => `web-${1000 + at}`);
-  await manage.data.merge('/n', Object.fromEntries(names.map((name) => [name, { a: '1', b: '2' }])));
-  left = pages;
-  expect(await collect(manage.data.names('/n'))).toEqual(names.map((name) => `${name}/`));
-  left = pages;
-  expect(await collect(manage.data.find('WEB', { path: '/n' }))).toEqual(
-    names.map((name) => [`/n/${name}/`, '']),
-  );
 });

@@ -35,7 +35,7 @@ export const WRITE_HEADERS = z.object({
   'x-metad-author': z
     .string()
     .overwrite(decodeAuthor)
-    .refine(isAuthor, 'expected 1 to 128 printable characters')
+    .refine(isAuthor, 'expected 1 to 128 printable characters, encoded as UTF-8')
     .optional(),
 });
 

@@ -11,7 +11,6 @@ export function findForeignNics(name: string, bytes: Buffer, macs: readonly stri
   if (macs.length === 0 || !NETWORK_FILES.includes(name)) return [];
   const named = name === 'network-config' ? translateNetwork(bytes).macs : macsIn(bytes.toString());
   if (named.length === 0 || macs.some((client) => named.includes(client.replace(/@.*/, '')))) return [];
-  // Do not reword this warning: it is part of the released response of GET /v1/hosts/NAME.
   return ["the file has none of the host's MAC addresses, so the guest fails or gets no network"];
 }
 

@@ -33,7 +33,7 @@ export function decidingFilesOf(path: string): readonly string[] | null {
 
 /**
  * Returns the default of a file that NixOS fetches without a listing. These defaults are not listed: cloud-init would
- * request each of them, and during an upgrade it may query a node that does not have them.
+ * request each of them.
  */
 function findUnlisted(seed: Seed, source: string, path: string): string | null {
   if (source === 'nocloud' || source === 'openstack') return null;

@@ -13,8 +13,7 @@ export interface Seed {
   file(name: string): Buffer | undefined;
   /**
    * The host whose boot files these are. Null for a branch of the data. Such a seed gets no defaults, and lists only
-   * the names that release 0.2.0 lists. During an upgrade, a guest may request a listed name from a node of that
-   * release.
+   * a basic set of names.
    */
   readonly host: HostFacts | null;
   /** The EC2 view may cache here what it has generated from `metaData` and `host`, for the guest's next requests. */

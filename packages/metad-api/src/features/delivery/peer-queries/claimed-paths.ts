@@ -49,7 +49,7 @@ function hasOutlived(survivor: ClaimedPath, { requests, claims }: ClaimedPath): 
 
 /** Takes the requests for one path. Tells whether the guest was sent a new response after its last claim. */
 export function owesClaim(requests: readonly SeenRequest[], { latest }: Claims): boolean {
-  return requests.some(({ sameSince }) => (sameSince ?? 0) > claimedVersion(latest));
+  return requests.some(({ sameSince }) => sameSince > claimedVersion(latest));
 }
 
 /**

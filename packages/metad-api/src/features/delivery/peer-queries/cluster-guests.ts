@@ -8,17 +8,13 @@ import {
   memberIds,
   type PagedQuery,
   type PageResult,
-  type QueryFailure,
   queryPages,
 } from '../../peer-queries/paging.ts';
 import { type GuestRow, readGuestPage } from './guest-page.ts';
-import { readRequestPage } from './request-page.ts';
 
 /** These bound what an invited learner (an untrusted read replica) can make this node do and hold. */
 const MAX_PAGES = 250;
 const MAX_GUESTS = 500_000;
-
-const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release is too old to count guests' };
 
 /** What has gone wrong for one address, according to all members. */
 interface GuestProblems {
@@ -81,8 +77,7 @@ export async function queryGuests(members: Members, clock: Clock): Promise<Clust
 /** Checks one page of a member, and merges it into `guests`. */
 function takePage(text: string, guests: Guests, interval: Interval): PageResult {
   const page = readGuestPage(text);
-  // Release 0.4.0 responds with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
-  if (page === null) return readRequestPage(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
+  if (page === null) return MALFORMED_ANSWER;
   if (guests.servedAt.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
   for (const guest of page.guests) merge(guests, guest, interval);
   return { next: page.next };

@@ -10,6 +10,7 @@ import {
 import { MAX_CLIENTS_PER_QUERY, type RequestQuery } from '../../peer-queries/peer-query.ts';
 import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../../request-log/client-record.ts';
 import type { Untracked } from '../../request-log/former-records.ts';
+import { HELD_GUEST } from '../../request-log/reasons.ts';
 import { ANY_GROUP } from '../../request-log/request-log.ts';
 import { type RequestPage, readRequestPage, type WireClaims } from './request-page.ts';
 
@@ -28,6 +29,8 @@ export interface SeenRequest {
   readonly sentVersion: number;
   readonly reason: string | null;
   readonly notEnrolled?: NotEnrolled | undefined;
+  /** Whether the guest was told to wait for its registration. */
+  readonly isHeld: boolean;
   /** In ms since 1970, by the clock of the node that sent the peer query. */
   readonly time: number;
   /** The true time may be earlier by this much, which is how long the peer query took. */
@@ -41,20 +44,19 @@ export interface SeenRequest {
   readonly wasRegistered: boolean;
   /** The version at which a registered host last lost the address. Older requests are those of that host. */
   readonly since: number;
-  /** This and the next two fields are null if the node runs release 0.4.0. */
-  readonly tokenAndProxy: TokenAndProxy | null;
+  readonly tokenAndProxy: TokenAndProxy;
   /** The response was the same from this version up to `sentVersion`. */
-  readonly sameSince: number | null;
+  readonly sameSince: number;
   /** The first version of each of the last few different responses before that, oldest first. */
-  readonly earlierVersions: readonly number[] | null;
+  readonly earlierVersions: readonly number[];
   /**
-   * The versions that the guest says it has applied, or has failed to. Null if it has said nothing, and from a node of
-   * release 0.4.0. The time in it is measured like `time`.
+   * The versions that the guest says it has applied, or has failed to. Null if it has said nothing. The time in it is
+   * measured like `time`.
    */
   readonly claims: Claims | null;
   /** Whether a long poll or a stream is open that has made a claim. */
   readonly waitsWithClaim: boolean;
-  /** Only for a NIC: where it has made the request. A node of release 0.6.0 knows that only of its last request. */
+  /** Only for a NIC: where it has made the request. */
   readonly place?: NicPlace | undefined;
 }
 
@@ -99,8 +101,6 @@ const NOT_ASKED: Omit<QueriedNode, 'id'> = {
   loss: null,
   overflows: new Map(),
 };
-/** For a member whose release never keeps the reads from an address that a host has lost. */
-const NEVER_TRACKED: Untracked = { after: 0, version: Number.MAX_SAFE_INTEGER };
 
 /**
  * Collects requests from the logs of all members by peer queries, for one request of an operator. A member that fails
@@ -191,7 +191,7 @@ export class ClusterRequests {
     return {
       maxPages: MAX_PAGES,
       now: () => Date.now(),
-      queryAt: (from) => ({ ...query, ...(query.kind !== 'latest' && { from }), detailed: true }),
+      queryAt: (from) => ({ ...query, ...(query.kind !== 'latest' && { from }) }),
       takePage: (text, askedAt) => {
         const answer = readRequestPage(text);
         if (answer === null) return MALFORMED_ANSWER;
@@ -211,15 +211,12 @@ function addPage(
   member: QueriedNode,
   { seen, askedAt }: { readonly seen: Map<string, SeenClient>; readonly askedAt: number },
 ): void {
-  const [now, node, { loss, untracked = NEVER_TRACKED }] = [Date.now(), member.id, answer];
+  const [now, node, { loss, untracked }] = [Date.now(), member.id, answer];
   member.untracked = untracked;
   const timeOf = (ageMs: number): number => Math.max(0, now - ageMs);
   member.version = answer.version;
   member.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
   member.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
-  // Without `exactPlaces`, a record's place is right only for the client's newest request, which comes first. This set
-  // has the clients whose newest request was already added.
-  const placed = new Set<string>();
   for (const record of answer.records) {
     const { client, machine = client, since = 0, requests, forgotten } = record;
     const known = seen.get(machine) ?? { requests: [], forgotten: [] };
@@ -228,9 +225,9 @@ function addPage(
     for (const [index, request] of requests.entries()) {
       const [method, path, kind, status, version, sentVersion, reason, ageMs, count, open, wasRegistered] =
         request;
-      const details = request[11];
+      const [hasToken, proxy, sameSince, earlierVersions, wireClaims] = request[11];
       const first = record.firstFailures?.find(([at]) => at === index);
-      const claims = details?.[4] ? claimsOf(details[4], first, timeOf) : null;
+      const claims = wireClaims ? claimsOf(wireClaims, first, timeOf) : null;
       const notEnrolled = record.notEnrolled?.find(([at]) => at === index)?.[1];
       known.requests.push({
         node,
@@ -244,6 +241,8 @@ function addPage(
         // The page may have cut the reason before its remedy.
         reason: isKnownRefusal(notEnrolled) ? describeRefusal(notEnrolled) : reason,
         notEnrolled,
+        // Nodes of 0.10.0 send only the text. Delete the comparison once 0.10.0 is not supported.
+        isHeld: record.held?.includes(index) || reason === HELD_GUEST,
         time: timeOf(ageMs),
         uncertaintyMs: now - askedAt,
         queriedAt: now,
@@ -251,19 +250,18 @@ function addPage(
         open,
         wasRegistered,
         since,
-        tokenAndProxy: details ? { hasToken: details[0], proxy: details[1] } : null,
-        sameSince: details?.[2] ?? null,
-        earlierVersions: details?.[3] ?? null,
+        tokenAndProxy: { hasToken, proxy },
+        sameSince,
+        earlierVersions,
         claims,
         waitsWithClaim: open > 0 && claims !== null && !record.openWithoutClaim?.includes(index),
-        place: placed.has(client) ? undefined : record.place,
+        place: record.place,
       });
-      if (!answer.exactPlaces) placed.add(client);
     }
   }
 }
 
-/** Without `first`, as from a node of release 0.5.0, failures are treated as having begun with the last claim. */
+/** Without `first`, failures are treated as having begun with the last claim. */
 function claimsOf(
   claims: WireClaims,
   first: readonly number[] | undefined,

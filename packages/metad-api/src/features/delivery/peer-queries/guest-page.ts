@@ -25,10 +25,7 @@ const GUEST_COST = 1;
 const CLASSIFYING_COST = 16;
 const SKIPPED_COST = 0.02;
 
-/**
- * Release 0.5.0 refuses a page if a row has the cause `noBootFiles` or a further item, but it ignores unknown fields of
- * the page. So such a row says `noAccess`, and the field `boots` has the real cause.
- */
+/** For the cause `noBootFiles`, a row says `noAccess`, and the field `boots` of the page has the real cause. */
 const GUEST = z.tuple([
   NAME, // client
   COUNT.nullable(), // ms since it was served

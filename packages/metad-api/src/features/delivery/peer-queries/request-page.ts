@@ -58,7 +58,6 @@ const CLAIMS = z.tuple([
 ]);
 export type WireClaims = z.output<typeof CLAIMS>;
 
-/** The part of a request that is sent only if the query is `detailed`. */
 const DETAILS = z.tuple([
   z.boolean(), // whether the request has a session token
   NAME.nullable(), // the proxy through which it came: see `TokenAndProxy`
@@ -80,7 +79,7 @@ const REQUEST = z.tuple([
   COUNT, // how often the address has made this request
   COUNT, // the number of open long polls and streams
   z.boolean(), // whether the address had a host, a mapping or rules at the time
-  DETAILS.optional(),
+  DETAILS,
 ]);
 
 export const NOT_ENROLLED = z.object({
@@ -104,8 +103,7 @@ const RECORD = z.object({
    * the newest dropped read. `isOnlyBoot`: all of them were for the paths of cloud-init's data sources.
    */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
-  // The next three fields belong to single requests, and name them by their index. They stand here because release 0.5.0
-  // ignores unknown fields, but refuses a longer tuple. All are absent for a healthy agent.
+  // The next four fields belong to single requests, and specify them by their index. All are absent for a healthy agent.
   /** For each request whose last claim is a failure: its index, and its `FirstFailure` with ages for times. */
   firstFailures: z
     .array(z.tuple([COUNT, COUNT, COUNT, COUNT]))
@@ -113,12 +111,14 @@ const RECORD = z.object({
     .optional(),
   /** The requests that have claims and are open, although no open one has made a claim. */
   openWithoutClaim: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
-  /** For each request of a VM that was not enrolled: its index, and why. Absent from release 0.7.0. */
+  /** For each request of a VM that was not enrolled: its index, and why. */
   notEnrolled: z
     .array(z.tuple([COUNT, NOT_ENROLLED]))
     .max(REQUEST_LIMITS.maxPaths)
     .optional(),
-  /** Only for a NIC: see `NicPlace`. A NIC has a record for each place. Release 0.6.0 reads those correctly too. */
+  /** The requests that were told to wait for the registration of their guest. */
+  held: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
+  /** Only for a NIC: see `NicPlace`. A NIC has a record for each place. */
   place: z
     .object({
       gateway: NAME,
@@ -142,11 +142,9 @@ const ANSWER = z.object({
   overflows: z.array(z.object({ group: NAME, ageMs: COUNT })),
   /**
    * The span of versions in which a host may have lost an address without the node keeping its reads from that address.
-   * Null if there is no such span. Absent from a release that never keeps such reads.
+   * Null if there is no such span.
    */
-  untracked: z.object({ after: COUNT, version: COUNT }).nullable().optional(),
-  /** Absent from release 0.6.0, which gives all requests of a NIC the place of its last one. */
-  exactPlaces: z.literal(true).optional(),
+  untracked: z.object({ after: COUNT, version: COUNT }).nullable(),
   /** The cursor to pass as `from` in the next query; null if the response is complete. */
   next: COUNT.nullable(),
   records: z.array(RECORD),
@@ -163,14 +161,15 @@ export function readRequestPage(text: string): RequestPage | null {
 
 /** Returns the text of the page that responds to a query. `version` is that of this node's state. */
 export function* writeRequestPage(query: RequestQuery, log: RequestLog, version: number): Steps<string> {
-  const page = new Page(log, query.detailed === true);
+  const page = new Page(log);
   const next = yield* fill(page, query, log);
   const { loss } = log;
-  const head: Omit<RequestPage, 'records'> = {
+  const head: Omit<RequestPage, 'records'> & { exactPlaces: true } = {
     version,
     loss: loss && { cause: loss.cause, version: loss.version, ageMs: log.now() - loss.time },
     overflows: log.overflows().map(([group, time]) => ({ group, ageMs: log.now() - time })),
     untracked: log.former.untracked,
+    // Nodes of 0.10.0 drop most places without this field. Delete it once 0.10.0 is not supported.
     exactPlaces: true,
     next,
   };
@@ -257,12 +256,10 @@ function* fillLatest(
 class Page {
   readonly texts: string[] = [];
   readonly #log: RequestLog;
-  readonly #isDetailed: boolean;
   #bytes = 0;
 
-  constructor(log: RequestLog, isDetailed: boolean) {
+  constructor(log: RequestLog) {
     this.#log = log;
-    this.#isDetailed = isDetailed;
   }
 
   /** Adds a record, or only some of its entries. Returns false if the page is full. */
@@ -293,14 +290,12 @@ class Page {
   ): WireRecord {
     const record: WireRecord = {
       client: source.client,
-      requests: entries.map((one) =>
-        requestOf(one, this.#log, { since: source.since, isDetailed: this.#isDetailed, now }),
-      ),
+      requests: entries.map((one) => requestOf(one, this.#log, { since: source.since, now })),
     };
     if (machine !== undefined) record.machine = machine;
     if (entries[0]?.place) record.place = entries[0].place;
     if (source.since > 0) record.since = source.since;
-    if (this.#isDetailed) addClaimNotes(record, entries, now);
+    addClaimNotes(record, entries, now);
     addRefusals(record, entries);
     if (source.forgotten !== null) {
       const { time, ...forgotten } = source.forgotten;
@@ -318,7 +313,7 @@ class Page {
 function requestOf(
   entry: PathEntry,
   log: RequestLog,
-  { since, isDetailed, now }: { readonly since: number; readonly isDetailed: boolean; readonly now: number },
+  { since, now }: { readonly since: number; readonly now: number },
 ): z.output<typeof REQUEST> {
   const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
   const open = [...itemsOf(entry.open)];
@@ -336,7 +331,11 @@ function requestOf(
     sent = upToDateAt;
   }
   const newest = Math.max(version, sent);
-  const request: z.output<typeof REQUEST> = [
+  const details: z.output<typeof DETAILS> = [entry.hasToken, entry.proxy, sameSince, [...earlier]];
+  // A claim for a version before `since` was made by an earlier owner of the address.
+  if (entry.claims !== null && claimedVersion(entry.claims.latest) >= since)
+    details.push(claimsOf(entry.claims, now));
+  return [
     method,
     path,
     kind,
@@ -348,18 +347,13 @@ function requestOf(
     count,
     open.length,
     wasRegistered,
+    details,
   ];
-  if (!isDetailed) return request;
-  const details: z.output<typeof DETAILS> = [entry.hasToken, entry.proxy, sameSince, [...earlier]];
-  // A claim for a version before `since` was made by an earlier owner of the address.
-  if (entry.claims !== null && claimedVersion(entry.claims.latest) >= since)
-    details.push(claimsOf(entry.claims, now));
-  request.push(details);
-  return request;
 }
 
 function addRefusals(record: WireRecord, entries: readonly PathEntry[]): void {
-  for (const [index, { notEnrolled }] of entries.entries()) {
+  for (const [index, { notEnrolled, reason }] of entries.entries()) {
+    if (reason === HELD_GUEST) record.held = [...(record.held ?? []), index];
     if (notEnrolled === null) continue;
     const message = notEnrolled.message && shortened(notEnrolled.message);
     record.notEnrolled = [...(record.notEnrolled ?? []), [index, { ...notEnrolled, message }]];

@@ -42,7 +42,7 @@ export function mayRefuseRange(states: BeforeAndAfter, range: string): boolean {
  * Whether the write may refuse a guest because of how it sends requests. That is so if the write requires a session token,
  * removes a proxy of the guest's network, or changes whether or how Neutron's proxy finds the host.
  */
-export function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest: Guest): boolean {
+function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest: Guest): boolean {
   const { client, host } = guest;
   const mode = after.admission.modeOf({ client, host: after.hostOf(client) });
   if (mode === 'required' && before.admission.modeOf(guest) !== mode) return true;
@@ -77,7 +77,7 @@ export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenR
   const guest = { client, host: before.hostOf(client) };
   if (findRefusal(before, guest, request) !== null) return null;
   const next =
-    tokenAndProxy?.proxy === NEUTRON
+    tokenAndProxy.proxy === NEUTRON
       ? resolveNeutronInstance({ before, after }, guest)
       : { client, host: after.hostOf(client) };
   if (typeof next === 'string') return next;
@@ -110,12 +110,10 @@ function findRefusal(state: AccessState, guest: Guest, request: SeenRequest): st
   const { tokenAndProxy } = request;
   // Only reads are checked for a session token: the request that obtains one has none, and neither has `phone_home`. A
   // POST of the password needs one, but is not checked here.
-  const refusal =
-    tokenAndProxy &&
-    state.admission.refusal(guest, {
-      ...tokenAndProxy,
-      hasToken: tokenAndProxy.hasToken || !isRead(request),
-    });
+  const refusal = state.admission.refusal(guest, {
+    ...tokenAndProxy,
+    hasToken: tokenAndProxy.hasToken || !isRead(request),
+  });
   if (refusal !== null || state.grantSourceOf(guest.client) !== null) return refusal;
   return 'no host has the address, and no range contains it';
 }

@@ -6,7 +6,7 @@ import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/c
 import { awaited, ENTITLEMENT_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import type { ReachedClients } from './reached-clients.ts';
-import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRange } from './refusals.ts';
+import { findNewRefusal, mayRefuseClient, mayRefuseRange } from './refusals.ts';
 
 /**
  * Only requests from the last so many hours are considered. A node keeps the requests of an address in a range no longer than
@@ -126,8 +126,6 @@ export class RefusedGuests {
       if (meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
       const reason = findNewRefusal(this.#states, request);
       if (reason !== null) return this.#add(guest, reason, request);
-      if (request.tokenAndProxy === null && mayRefuseByTokenOrProxy(this.#states, { client, host }))
-        this.#gaps.add(`node ${request.node} runs a release that does not record tokens and proxies`);
     }
     // A node keeps only a few paths for each client. Dropped boot paths are not a gap: every boot requests more than that.
     const lost = known.forgotten.find(({ time, isOnlyBoot }) => time >= this.#cutoffTime && !isOnlyBoot);

@@ -114,20 +114,10 @@ export class AdmissionCheck {
    */
   #evaluateRead(guest: Guest, read: SeenRequest): DeliveryResult {
     const { timeline, scan } = this.#past;
-    const { tokenAndProxy, status, sentVersion, node } = read;
+    const { tokenAndProxy, status, sentVersion } = read;
     const got401 = status === STATUS_OF.unauthorized && read.open === 0;
     const resultIfAdmitted: DeliveryResult =
       sentVersion >= timeline.version ? { type: 'sent', read } : { type: 'none' };
-    // A node of release 0.4.0 records neither token nor proxy, so only its response tells anything.
-    if (tokenAndProxy === null) {
-      if (got401 || resultIfAdmitted.type === 'sent')
-        return got401 ? { type: 'behind', read } : resultIfAdmitted;
-      return {
-        type: 'unknown',
-        read,
-        reason: `node ${node} does not record whether the guest uses a session token or a proxy; upgrade that node`,
-      };
-    }
     const refuses = (admission: Admission): boolean => admission.refusal(guest, tokenAndProxy) !== null;
     const wasRefused = !timeline.isSettingsOnly && refuses(this.#before);
     const isLockedOut = !wasRefused && refuses(this.#after);

@@ -74,9 +74,7 @@ export class AppliedCheck {
    * claims, such as that of a boot script, the claims of all paths are considered.
    */
   *evaluate(isActive: IsActive): Steps<AppliedResult> {
-    const paths = new Set(
-      this.#reads.flatMap((read) => (read.claims || isFromOldNode(read) ? read.path : [])),
-    );
+    const paths = new Set(this.#reads.flatMap((read) => (read.claims ? read.path : [])));
     const checks = [...paths].map((path) =>
       this.#checkOf(this.#appliedReads.filter((one) => one.path === path)),
     );
@@ -136,13 +134,6 @@ export class AppliedCheck {
   *#explain(miss: MissedChange, isActive: IsActive): Steps<AppliedResult> {
     const { read } = miss;
     const sameReads = this.#sameReadsAs(read);
-    const readAtOldNode = sameReads.find((one) => isFromOldNode(one) && isActive(one));
-    if (readAtOldNode !== undefined)
-      return {
-        type: 'unknown',
-        read: readAtOldNode,
-        reason: `node ${readAtOldNode.node} does not record which versions guests have applied; upgrade that node`,
-      };
     const newestClaimed = Math.max(...sameReads.map(lastClaimedVersion));
     // A superseded change is lost only once the guest has claimed the version or a later one. Until then, a guest that
     // was sent the change may still be applying it.
@@ -194,11 +185,6 @@ export class AppliedCheck {
   #checkOf(reads: readonly SeenRequest[]): DeliveryCheck {
     return new DeliveryCheck(this.#change, this.#machine, reads);
   }
-}
-
-/** Whether the read comes from a node of release 0.4.0, which ignores claims. */
-function isFromOldNode({ tokenAndProxy }: SeenRequest): boolean {
-  return tokenAndProxy === null;
 }
 
 /** Returns the version of a read's last claim, or 0 if it has none. */

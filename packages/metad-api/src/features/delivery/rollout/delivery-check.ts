@@ -345,12 +345,11 @@ export class DeliveryCheck {
     const last = Math.min(scan.version, timeline.laterUnknownVersion - 1);
     const responses: SentResponse[] = [];
     for (const read of this.#reads) {
-      const { client, path, sentVersion, earlierVersions } = read;
-      const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
+      const { client, path, sentVersion, sameSince, earlierVersions } = read;
       // The last response was the same from `sameSince` to `sentVersion`, so it is treated as sent at each version between.
       // Take the two of those versions that are nearest to the checked version and to `last`.
       const ends = [timeline.version, last].map((end) => Math.max(sameSince, Math.min(sentVersion, end)));
-      for (const version of new Set(ends.concat(earlierVersions ?? []))) {
+      for (const version of new Set(ends.concat(earlierVersions))) {
         if (version < Math.max(timeline.version, read.since) || version > last) continue;
         if (!entitlements.hasAddress(this.#machine, client, version)) continue;
         const moment = at(version);
@@ -390,9 +389,8 @@ function responsesCovering(
 
 /**
  * Whether the node may have sent a response at this version or a little later, and no longer lists it. A node keeps the
- * versions of only the last few different responses, and one of release 0.4.0 keeps no earlier ones.
+ * versions of only the last few different responses.
  */
-function mayHaveHad({ sentVersion, earlierVersions: kept }: SeenRequest, version: number): boolean {
-  if (kept === null) return sentVersion > version;
+function mayHaveHad({ earlierVersions: kept }: SeenRequest, version: number): boolean {
   return kept.length === MAX_EARLIER_VERSIONS && (kept[0] ?? 0) > version;
 }

@@ -32,7 +32,7 @@ import type { VersionChange } from './version-change.ts';
 // The logs are in memory. So after a node has restarted, web-3 is `unknown`: it may have sent a request to that node.
 //
 // If version 42 writes 3 before web-2 sends another request, web-2 can never get the 2. It is then *superseded*. That is
-// reported as `behind`, not as a state of its own, so that older API clients see an incomplete rollout too.
+// reported as `behind`, because the rollout is incomplete.
 //
 // Only a response proves delivery, or a long poll that says which version its guest already has (`prev_version`). In
 // doubt a host is behind or unknown. Sent does not mean applied, though. So a guest can add a *claim* to its next

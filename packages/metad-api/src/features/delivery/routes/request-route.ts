@@ -20,7 +20,6 @@ import { MAX_LATEST } from '../../peer-queries/peer-query.ts';
 import { explainNotEnrolled } from '../../records/enrollment.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../request-log/client-record.ts';
-import { HELD_GUEST } from '../../request-log/reasons.ts';
 import { isRegistered } from '../../request-log/request-log.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
@@ -187,12 +186,12 @@ function newestFirst(a: SeenRequest, b: SeenRequest): number {
 }
 
 /** A range does not apply to a guest that was told to wait for its registration, nor does the host of another VM. */
-function hasOwner(view: StateView, { client, reason, place }: SeenRequest): boolean {
+function hasOwner(view: StateView, { client, isHeld, place }: SeenRequest): boolean {
   if (client.startsWith(UNIDENTIFIED)) {
     const holder = place && readHolder(view, client.slice(UNIDENTIFIED.length));
     return holder ? !isOtherVm(holder, place?.uuid) : false;
   }
-  return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
+  return isRegistered(view, client) || (!isHeld && findRange(view.registry(), client) !== null);
 }
 
 function requestOf(view: StateView, request: SeenRequest): GuestRequest {

@@ -52,9 +52,7 @@ const QUERY = z.object({
     .describe(
       'Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered',
     ),
-  applied: SWITCH.describe(
-    'Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`',
-  ),
+  applied: SWITCH.describe('Requires the hosts to report that they have applied the version'),
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
@@ -63,7 +61,7 @@ const QUERY = z.object({
   pause: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long. Release 0.5.0 ignores this',
+      'The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long',
     ),
   limit: LIMIT.optional(),
   ...READ_QUERY,

@@ -323,7 +323,7 @@ function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<
       same.name === wanted.name &&
       same.networks.join() === wanted.networks.join() &&
       same.managedBridges?.join() === wanted.managedBridges?.join() &&
-      // A request that is repeated across an upgrade specifies its segments only the second time.
+      // Segments are optional, in a stored key and in a request.
       (!same.segments || !wanted.segments || textOf(same.segments) === textOf(wanted.segments)) &&
       !hasExpired(same, wanted.createdAt);
     return isRepeated

@@ -82,7 +82,7 @@ function servedNics(
 
 /**
  * Returns each report once: a hypervisor may send it from several addresses. A report is left out if its gateway went on
- * probing without it, as after a downgrade to release 0.6.0.
+ * probing without it.
  */
 function reportsOf(endpoints: readonly GatewayEndpoint[]): GatewayReport[] {
   const reports = endpoints.flatMap(({ report, acceptedAt, confirmedAt }) =>

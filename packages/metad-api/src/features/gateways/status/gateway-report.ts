@@ -48,7 +48,7 @@ const SERVED_NIC = z.object({
   segment: TEXT.optional(),
   name: TEXT,
   uuid: z.string().regex(UUID).or(z.literal('')),
-  /** Equal for the NICs of one VM. Like `proof` and `tags`, it is absent up to release 0.7.0. */
+  /** Equal for the NICs of one VM. */
   key: TEXT.optional(),
   proof: PROOF_OR_NONE.optional(),
   /** Separated by commas. Absent if they are too long. */
@@ -70,13 +70,13 @@ const UNSERVED_NIC = z.object({
   name: TEXT,
   state: z.enum(['unserved', 'ignored']),
   reason: REASON,
-  /** The tap's bridge and VLAN. Like the following members, it is absent up to release 0.8.0. */
+  /** The tap's bridge and VLAN. */
   segment: TEXT.optional(),
   /** The only network in which the tap may be served. Absent if it has never been in a network. */
   pinnedNetwork: TEXT.optional(),
   /** Present if the tap is held: the network that its segment has now. */
   newNetwork: TEXT.optional(),
-  /** For a tap without a network: the gateway's revision when the tap appeared. Like `uuid`, it is absent up to release 0.9.0. */
+  /** For a tap without a network: the gateway's revision when the tap appeared. */
   since: z.int().min(0).optional(),
   uuid: z.string().regex(UUID).optional(),
 });
@@ -100,7 +100,7 @@ const REPORT = z
     warnings: listOf(REASON, MAX_WARNINGS),
     unreachable: listOf(z.object({ url: TEXT, reason: REASON }), 64),
     otherClusters: listOf(TEXT, 64),
-    /** The assignment that it has stored and follows. Absent up to release 0.7.0. */
+    /** The assignment that it has stored and follows. */
     assignment: z
       .object({
         cluster: TEXT,

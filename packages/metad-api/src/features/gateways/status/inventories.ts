@@ -21,7 +21,7 @@ const INVENTORY = z.object({
   /** As in the gateway's report. */
   run: z.string(),
   uuids: listOf(z.string().regex(UUID), MAX_VMS),
-  /** Absent up to release 0.7.0, and if the list would be too large. */
+  /** Absent if the list would be too large. */
   vms: listOf(LISTED_VM, MAX_VMS).optional(),
   /** Why the list may be incomplete. Empty if it is complete. */
   problem: z.string().max(512),

@@ -43,7 +43,7 @@ const PAGE = z.object({
     ),
 } satisfies WideShapeOf<ChangePage>);
 
-/** `/v1/changes`. It is a route of its own, because an older node would ignore a new parameter of `/v1/history`. */
+/** `/v1/changes`: the changes after a version, for programs that follow the state. */
 export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): void {
   const route = createRoute({
     method: 'get',

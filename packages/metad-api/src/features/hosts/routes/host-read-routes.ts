@@ -94,7 +94,8 @@ const HOST_QUERY = PAGE_QUERY.extend({
     "Include each host's `condition`: how the host record compares with the VMs that the gateways report",
   ),
 });
-const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('List MAC addresses too') });
+// Clients of 0.10.0 send `macs=true`. Delete this parameter once 0.10.0 is not supported.
+const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('Has no effect') });
 type Filter = z.output<typeof HOST_QUERY> & Partial<z.output<typeof CLIENT_QUERY>>;
 
 const cursor = z.string().nullable();
@@ -313,7 +314,9 @@ function* readPage(
   const limit = pageSize(query.limit);
   const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
   const names =
-    collection === 'hosts' ? yield* findHosts(view, query, page, vms) : yield* findClients(view, query, page);
+    collection === 'hosts'
+      ? yield* findHosts(view, query, page, vms)
+      : view.registry().names('unnamed', page);
   const reader = new HostReader(view, query.conditions === 'true' ? vms : undefined);
   const items: Document[] = [];
   for (const [i, name] of names.entries()) {
@@ -325,20 +328,6 @@ function* readPage(
     items.push(item.value);
   }
   return ok(record({ [collection]: items, cursor: null }));
-}
-
-/**
- * Returns the names for a page of clients. MAC addresses are listed only with `macs=true`, because programs up to
- * release 0.5.0 would refuse them, or delete their mappings and rules in `metadctl apply --prune`.
- */
-function* findClients(view: StateView, { macs }: Filter, page: RecordPage): Steps<string[]> {
-  const found: string[] = [];
-  for (let { after } = page; ; yield) {
-    const names = view.registry().names('unnamed', { ...page, after });
-    found.push(...names.filter((name) => macs === 'true' || !isMacClient(name)));
-    if (names.length < page.limit || found.length >= page.limit) return found.slice(0, page.limit);
-    after = names.at(-1);
-  }
 }
 
 /** Returns the names for a page of hosts. `search` has no index, so it goes through the hosts until the page is full. */

@@ -2,14 +2,11 @@ import { expect, test } from 'vitest';
 import type { ChangePage, LeafPage } from '../../../../src/client/documents.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 
-test.for([
-  [8, 200],
-  [9, 412],
-])('at feature level %i, "equals" with a hidden value gets %i', async ([level, status]) => {
-  const port = ManagePort.open(level);
+test('"equals" fails for a hidden value', async () => {
+  const port = ManagePort.open();
   await port.must('PUT /v1/data', { a: 'free', 'a/owner': 'x' });
   const batch = { if: [{ path: '/a', equals: 'free' }], do: [{ post: '/v1/data/a', value: 'mine' }] };
-  expect(await port.status('POST /v1/batch', batch)).toBe(status);
+  expect(await port.status('POST /v1/batch', batch)).toBe(412);
 });
 
 test('a page with hidden values does not get 304 after one of them has changed', async () => {

@@ -93,6 +93,7 @@ describe('conditions', () => {
     ['PUT', '/v1/data/a', { 'Idempotency-Key': 'a b' }],
     ['PUT', '/v1/data/a', { 'Idempotency-Key': 'x'.repeat(256) }],
     ['PUT', '/v1/data/a', { 'X-Metad-Author': '' }],
+    ['PUT', '/v1/data/a', { 'X-Metad-Author': 'Ren\u00e9 in Latin-1' }],
     ['PUT', '/v1/data/a', { 'X-Metad-Author': 'x'.repeat(129) }],
     ['PUT', '/v1/data/a', { 'X-Metad-Author': 'next\u0085line' }],
   ])('%s %s with %j is refused', async (method, path, headers) => {

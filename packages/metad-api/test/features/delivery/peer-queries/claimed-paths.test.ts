@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { Replica } from '../../../../src/core/replica.ts';
 import { REQUEST_LIMITS } from '../../../../src/features/request-log/quota.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
@@ -148,20 +147,4 @@ test('hosts that a version has broken are listed before those that were failing'
     failingBefore: 1,
     hosts: [{ host: 'b' }],
   });
-});
-
-test('a member of release 0.5.0 tells no start of a failure, so the version gets the blame', async () => {
-  const { node, agent, change, hostOf } = await shop(['/self']);
-  const { survey } = node.replica as Replica;
-  const asOlder = async (id: number, question: string) => {
-    const answer = await survey?.(id, question);
-    if (answer?.type !== 'answered') return answer;
-    const page = JSON.parse(answer.text, (key, value) => (key === 'firstFailures' ? undefined : value));
-    return { ...answer, text: JSON.stringify(page) };
-  };
-  Object.assign(node.replica, { survey: asOlder });
-  await Object.assign(agent, { at: 2, isBroken: true }).round();
-  const version = await change();
-  await agent.react();
-  expect(await hostOf(version)).toMatchObject({ state: 'failed', failingSince: null });
 });

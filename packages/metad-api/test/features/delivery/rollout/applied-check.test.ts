@@ -1,6 +1,5 @@
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import type { Replica } from '../../../../src/core/replica.ts';
 import { noteClaim } from '../../../../src/features/request-log/claims.ts';
 import { MAX_EARLIER_VERSIONS, PathEntry } from '../../../../src/features/request-log/client-record.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
@@ -243,25 +242,4 @@ test('a setting leaves nothing to apply, but can lock a host out', async () => {
   const undo = await node.write('POST', '/v1/undo', { version });
   await node.read(A, '/self');
   expect(await stateOf(undo)).toBe('idle');
-});
-
-test('a host that asks a member of release 0.4.0 is unknown, even with a claim for another path', async () => {
-  const { node, change, take } = await shop();
-  const { survey } = node.replica as Replica;
-  const withoutDetails = (id: number, question: string) =>
-    survey?.(id, JSON.stringify({ ...JSON.parse(question), detailed: undefined }));
-  Object.assign(node.replica, { survey: withoutDetails });
-  const version = await change();
-  await take(A, 'applied', { at: 2 });
-  await take(A, 'applied', { path: '/self/role' });
-  expect(await node.get(`/v1/rollout/${version}?${APPLIED}`)).toMatchObject({
-    complete: false,
-    hosts: [
-      {
-        host: 'a',
-        state: 'unknown',
-        reason: 'node 2 does not record which versions guests have applied; upgrade that node',
-      },
-    ],
-  });
 });

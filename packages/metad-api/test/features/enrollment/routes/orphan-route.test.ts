@@ -86,13 +86,16 @@ test.for<[string, Change]>([
     },
   ],
   ['has an expired key', (cluster) => cluster.clock.advance(3_600_000)],
-  ['has release 0.6.0', (_, second) => (second.report = null)],
+  ['sends no report', (_, second) => (second.report = null)],
   ['uses only other nodes', (_, second) => (second.nodes = [2])],
   [
     'shares its file with one that sends none',
     (cluster, { key }) => cluster.start(key, { report: { run: 'c' } }),
   ],
-  ['shares its file with one of release 0.6.0', (cluster, { key }) => cluster.start(key, { report: null })],
+  [
+    'shares its file with one that sends no report',
+    (cluster, { key }) => cluster.start(key, { report: null }),
+  ],
 ])('nothing is listed if a gateway %s', async ([, change]) => {
   const { cluster, second } = await twoGateways();
   await change(cluster, second);

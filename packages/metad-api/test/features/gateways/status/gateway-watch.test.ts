@@ -77,7 +77,7 @@ test('while nothing changes, nothing is written and no report travels', async ()
   expect(cluster.replica.writes).toHaveLength(writes);
 });
 
-test('a gateway of release 0.6.0 has a contact and a key, and no problem', async () => {
+test('a gateway without a report has a contact and a key, and no problem', async () => {
   const cluster = new GatewayCluster();
   const { key } = cluster.start(await cluster.addKey('hv'), { report: null });
   await cluster.pass(MINUTE);
@@ -85,7 +85,7 @@ test('a gateway of release 0.6.0 has a contact and a key, and no problem', async
   expect(await cluster.show('hv')).toMatchObject({ state: 'up', problems: [], key, ...unknown });
 });
 
-test('a gateway that goes back to release 0.6.0 is not shown with its old report', async () => {
+test('a gateway that stops sending its report is not shown with its old report', async () => {
   const cluster = new GatewayCluster();
   const hv = cluster.start(await cluster.addKey('hv'));
   await cluster.pass(TICK_MS);

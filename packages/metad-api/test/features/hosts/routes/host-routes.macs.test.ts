@@ -72,14 +72,13 @@ describe('a program that knows no MAC addresses', () => {
       'mapping?network=lan&limit=9',
       'rule',
       'rule?network=lan',
-      'clients',
     ])
       expect(JSON.stringify(await get(`/v1/${path}`)), path).not.toContain('52:54');
-    expect((await get('/v1/clients?limit=1')).clients).toMatchObject([{ address: 'fd00::1' }]);
-    expect((await get('/v1/clients?macs=true')).clients).toMatchObject([
-      { address: OTHER_MAC },
-      { address: 'fd00::1' },
-    ]);
+    for (const query of ['', '?macs=true'])
+      expect((await get(`/v1/clients${query}`)).clients).toMatchObject([
+        { address: OTHER_MAC },
+        { address: 'fd00::1' },
+      ]);
     expect(await get('/v1/reports/web')).toMatchObject({ addresses: ['10.0.0.1'], macs: [MAC] });
   });
 
