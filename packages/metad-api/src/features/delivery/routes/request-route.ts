@@ -10,7 +10,14 @@ import { documentContent, LIMIT, READ_QUERY } from '../../../core/manage/base/co
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
+import {
+  CLIENT_ADDRESS,
+  needs,
+  queryOf,
+  response,
+  type ShapeOf,
+  SWITCH,
+} from '../../../core/routing/schemas.ts';
 import { sorted } from '../../../core/sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
@@ -33,13 +40,7 @@ const QUERY = z.object({
     .max(253, 'expected the name of a host')
     .optional()
     .describe('Lists only the requests from the addresses of this host'),
-  address: z
-    .string()
-    .refine(
-      (text) => clientInAnySpelling(text) !== null,
-      'expected an address such as 10.0.0.5 or 10.0.0.5@red',
-    )
-    .optional(),
+  address: CLIENT_ADDRESS.optional(),
   unknown: SWITCH.describe(
     'Lists only the last request of each address that has no host, mapping, rules or range, or whose guest is told to retry until its host is registered',
   ),

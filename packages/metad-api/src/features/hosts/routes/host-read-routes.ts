@@ -43,7 +43,7 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../../core/routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { needs, queryOf, response, SWITCH } from '../../../core/routing/schemas.ts';
+import { CLIENT_ADDRESS, needs, queryOf, response, SWITCH } from '../../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { fileReader } from '../../boot-files/boot-files.ts';
@@ -79,13 +79,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
     "Text to find, ignoring case, in a host's name or addresses, or in an enrolled VM's name, UUID or default host name",
   ),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
-  address: z
-    .string()
-    .refine(
-      (text) => clientInAnySpelling(text) !== null,
-      'expected an address such as 10.0.0.5 or 10.0.0.5@red',
-    )
-    .optional(),
+  address: CLIENT_ADDRESS.optional(),
   profile: PROFILE.optional(),
   tenant: TEXT.optional(),
   id: z.string().optional(),
