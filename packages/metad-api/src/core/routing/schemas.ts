@@ -86,8 +86,7 @@ export function descriptionOf(schema: z.ZodType): z.ZodType {
 
 /**
  * Ties a schema to a type of the client, which must not depend on zod: `z.object({ … } satisfies ShapeOf<Reader>)`.
- * Both have the same fields. The client's fields may be wider or optional, because it also reads the responses of older
- * nodes.
+ * Both have the same fields. The client's fields may be wider or optional.
  */
 export type ShapeOf<Document> = { readonly [Name in keyof Document]-?: SchemaOf<Document[Name]> };
 

@@ -276,7 +276,7 @@ test('a stream stays listed while its address has no mapping for a moment', asyn
 test('an answer that is malformed or endless counts as none', async () => {
   const node = new ObservedNode();
   const { apps } = node.start(2);
-  const endless = { version: 1, loss: null, overflows: [], next: 0, records: [] };
+  const endless = { version: 1, loss: null, overflows: [], untracked: null, next: 0, records: [] };
   for (const [text, reason] of [
     ['{', 'its response is malformed'],
     [

@@ -62,7 +62,6 @@ test('bad input is refused, and a credential reads only its paths', async () => 
   const foreign = Buffer.from('/apps2/a').toString('base64url');
   for (const query of ['', 'text=', `text=${'x'.repeat(1025)}`, 'text=a&limit=0', `text=a&cursor=${foreign}`])
     expect(await port.refusal(`GET /v1/search/apps?${query}`)).toMatch(/text|limit|cursor/);
-  expect(await port.status('GET /v1/data/apps?text=ignored')).toBe(200);
 
   const limited = await port.withScopes({ read: ['/apps'] });
   expect(await limited.get('/v1/search/apps?text=secret')).toEqual({

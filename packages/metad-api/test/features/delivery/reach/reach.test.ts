@@ -142,7 +142,7 @@ test('the number may be too low while a member is unresponsive or has restarted'
 test('neither a real write nor a preview without reach asks a member', async () => {
   const node = await shop();
   await node.write('PUT', '/v1/networks-preview/red', STRICT);
-  await node.write('PUT', '/v1/networks/red?reach=true', STRICT);
+  await node.write('PUT', '/v1/networks/red', STRICT);
   expect(node.questions).toEqual([]);
 });
 

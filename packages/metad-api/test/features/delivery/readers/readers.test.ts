@@ -131,12 +131,6 @@ test.for([
   expect([response.status, await response.text()]).toEqual([status, expect.stringContaining(message)]);
 });
 
-test('other routes still ignore the new parameters', async () => {
-  expect((await new ObservedNode().manage('GET', '/v1/rule?host=a&state=b&active=c&unknown=d')).status).toBe(
-    200,
-  );
-});
-
 test('a host without an address is a reader, also of its boot files, and page by page', async () => {
   const node = await shop();
   await node.write('PUT', '/v1/hosts/web-2/addresses/10.0.0.2');

@@ -401,12 +401,9 @@ test('a guest of a range counts while it fails to apply, until it recovers at an
   expect(await failed()).toEqual([]);
 });
 
-test('members that are down, old or dishonest are named, and the others count', async () => {
+test('members that are down, faulty or dishonest are named, and the others count', async () => {
   const node = await Fleet.served(inRed);
-  const old = node.start(4).apps.observations;
-  const answer = old.answer.bind(old);
-  old.answer = (question) =>
-    answer(JSON.stringify({ ...JSON.parse(question), kind: undefined, guestsFrom: undefined }));
+  node.start(4).apps.observations.answer = async () => '{}';
   node.start(5).apps.observations.answer = async () => '{"guests":[["10.0.0.1@\\u001b",0,null]],"next":0}';
   node.unreachable.add(3);
   expect(await node.get('/v1/guests')).toMatchObject({
@@ -414,7 +411,7 @@ test('members that are down, old or dishonest are named, and the others count', 
     truncated: false,
     silent: [
       { node: 3, reason: 'it is down' },
-      { node: 4, reason: 'its release is too old to count guests' },
+      { node: 4, reason: 'its response is malformed' },
       { node: 5, reason: 'its response is too long' },
     ],
   });

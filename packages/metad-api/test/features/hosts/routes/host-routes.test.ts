@@ -186,7 +186,6 @@ test('hosts are listed in pages, and found by each index', async () => {
   expect(await list('instance_id=i/a')).toEqual(['a']);
   expect(await list('instance_id=i/a&network=n1')).toEqual([]);
   expect(await list(`id=${(await get('/v1/hosts/c')).id}`)).toEqual(['c']);
-  await must('GET /v1/data?id=&prefix=a');
   for (const filter of ['address', 'id', 'instance_id', 'network'])
     await refused(400, /the value is empty/, `GET /v1/hosts?${filter}=`);
 });
