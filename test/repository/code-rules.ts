@@ -140,7 +140,7 @@ export const SOURCE_RULES: readonly Rule[] = [
   {
     name: "a file of routes ties its JSON schemas to the client's types, or says why not",
     breaches: (files) =>
-      sourcesThat(files, ({ path, text }) => !path.endsWith('/deprecated.ts') && hasUntiedSchemas(text)),
+      sourcesThat(files, ({ text }) => hasUntiedSchemas(text)),
     refuses: eachAt(
       'packages/metad-api/src/features/disks/disk-routes.ts',
       "createRoute({ responses: { 200: response('The disk', documentContent(z.object({ bytes }))) } });",

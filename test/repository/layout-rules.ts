@@ -38,7 +38,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** These files stand beside the layers and import the highest ones, so no layer may import them. */
-const ENTRIES = ['index.ts', 'internal.ts', 'deprecated.ts', 'main.ts', 'metad-apps.ts', 'for-tools.ts'];
+const ENTRIES = ['index.ts', 'internal.ts', 'main.ts', 'metad-apps.ts', 'for-tools.ts'];
 
 const MAX_FILES_IN_TEST_FOLDER = 30;
 
@@ -76,7 +76,7 @@ export const LAYOUT_RULES: readonly Rule[] = [
     refuses: [
       { [`${SERVER}/node/signing/signer.ts`]: "import '../../api/one.ts';" },
       { [`${CLUSTER_API}/common/one.ts`]: "import '../server/for-tools.ts';" },
-      { [`${TOOLS}/shared/health.ts`]: "import '../../deprecated.ts';" },
+      { [`${TOOLS}/shared/health.ts`]: "import '../../index.ts';" },
       { [`${METAD_API}/core/read/one.ts`]: "import type { Recorder } from '../../features/one.ts';" },
       { [`${METAD_API}/features/gateways/status/one.ts`]: "import '../../hosts/one.ts';" },
       { [`${METAD_API}/core/core-parts.ts`]: "import '../metad-apps.ts';" },

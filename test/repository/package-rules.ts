@@ -44,12 +44,12 @@ export const PACKAGE_RULES: readonly Rule[] = [
     refuses: eachAt('packages/metad-api/src/app.ts', "import { Hono } from 'hono';", "import 'zod-extra';"),
   },
   {
-    name: 'a package exports only deprecated names from deprecated.ts',
-    breaches: (files) => CHAIN.flatMap((name) => unmarkedExports(files, name)),
-    refuses: eachAt(
-      'packages/kv-store/src/deprecated.ts',
-      '/** Opens a store. */\nexport function open() {}',
-    ),
+    name: 'no name is deprecated',
+    breaches: (files) =>
+      CHAIN.flatMap((name) => sourcesIn(files, name)).flatMap(({ path, text }) =>
+        text.includes('@deprecated') ? path : [],
+      ),
+    refuses: eachAt('packages/kv-store/src/open.ts', '/** @deprecated Use Store. */\nexport function open() {}'),
   },
 ];
 
@@ -78,14 +78,4 @@ function undeclaredImports(files: readonly File[], name: string): string[] {
   const isKnown = (other: string): boolean =>
     /^(\.|#|node:)/.test(other) || declared.some((known) => other === known || other.startsWith(`${known}/`));
   return importsThat(sourcesIn(files, name), (other) => !isKnown(other));
-}
-
-function unmarkedExports(files: readonly File[], name: string): string[] {
-  const textOf = (file: string): string => textAt(files, `packages/${name}/src/${file}`) ?? '';
-  const [, list = ''] = /\{([^}]*)\} from '\.\/deprecated\.ts'/.exec(textOf('index.ts')) ?? [];
-  const isMarked = (one: string): boolean =>
-    new RegExp(String.raw`@deprecated.*\nexport (?:async )?\w+ ${one}\b`).test(textOf('deprecated.ts'));
-  return (list.match(/\b(?!type\b)\w+/g) ?? [])
-    .filter((one) => !isMarked(one))
-    .map((one) => `${name}: ${one}`);
 }

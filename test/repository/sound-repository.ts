@@ -18,8 +18,7 @@ export const SOUND: Texts = {
   'README.md': '[license](LICENSE#terms), [examples](examples/), [Raft](https://raft.github.io), [top](#top)',
   'examples/start.mjs': '',
   'packages/raft-core/src/index.ts': "import './log.ts'; // No Date is used.\nconst role = 'async learner';",
-  'packages/kv-store/src/index.ts': "export { open } from './deprecated.ts';",
-  'packages/kv-store/src/deprecated.ts': '/** @deprecated Use Store. */\nexport function open() {}',
+  'packages/kv-store/src/index.ts': "export { open } from './open.ts';",
   'packages/metad-api/package.json': '{ "dependencies": { "@metad/kv-store": "workspace:*", "zod": "4" } }',
   'packages/metad-api/src/index.ts':
     "import '@metad/kv-store/internal';\nimport 'zod/mini';\nimport 'node:fs';",
