@@ -18,7 +18,3 @@ export {
   refuseQuarantined,
   restoreFrom,
 } from './node/membership/data-directory.ts';
-// The deprecated commands connect to the cluster port, as a peer does.
-export { readStart, sendRequest } from './peers/client-request.ts';
-export { SharedKeyError, type WaysToConnect } from './tls/connect.ts';
-export { sharedKeyOf } from './tls/shared-key.ts';

@@ -49,15 +49,11 @@ const SUMMARIES: Readonly<Record<string, string>> = {
 
 const standard = new Help();
 
-/** How the help of every command differs from commander's. It shows no aliases, so that each command has one name. */
+/** How the help of every command differs from commander's. */
 export const HELP: HelpConfiguration = {
   // By default, commander does not wrap descriptions that have fewer than 40 columns, as in `host --help`.
   minWidthToWrap: 20,
-  commandUsage: (command) => standard.commandUsage(command).replace(`|${command.alias()}`, ''),
-  subcommandTerm: (command) =>
-    isTopLevel(command)
-      ? command.name()
-      : standard.subcommandTerm(command).replace(`|${command.alias()}`, ''),
+  subcommandTerm: (command) => (isTopLevel(command) ? command.name() : standard.subcommandTerm(command)),
   subcommandDescription: (command) =>
     (isTopLevel(command) && SUMMARIES[command.name()]) || command.description(),
   // Puts a command's own options before those that most commands share.

@@ -21,12 +21,10 @@ import { debugCommand } from './debug/debug.ts';
 import { readersCommand } from './delivery/readers.ts';
 import { requestsCommand } from './delivery/requests.ts';
 import { rolloutCommand } from './delivery/rollout.ts';
-import { addDeprecatedCommands, addEarlierNames } from './deprecated-commands.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
 import { withHyphens } from './framework/option-spelling.ts';
 import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
-import { warnOfBackupVerbs, withOptionHint } from './habits.ts';
 import { HELP } from './help.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
@@ -78,10 +76,7 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     .helpCommand(false)
     .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
     .configureHelp(HELP)
-    .configureOutput({
-      outputError: (text, write) =>
-        write(withoutControls(withoutSecrets(withOptionHint(text))).replace(/^error: /, 'metadctl: ')),
-    })
+    .configureOutput({ outputError: (text, write) => write(formatUsageError(text)) })
     .exitOverride();
 
   const isKnown = Object.values(GROUPS).some((group) => Object.hasOwn(group, wanted));
@@ -89,11 +84,16 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     for (const [name, make] of Object.entries(group))
       if (!isKnown || name === wanted) program.addCommand(make(options).helpGroup(heading));
   program.addCommand(completeCommand(options), { hidden: true });
-  addEarlierNames(program, options);
-  addDeprecatedCommands(program, options);
-  warnOfBackupVerbs(program, options);
   inheritSettings(program);
   return program;
+}
+
+/** Rewords an error of commander, which would suggest an option as it is declared: with underscores. */
+function formatUsageError(text: string): string {
+  return withoutControls(withoutSecrets(text))
+    .replace(/^error: unknown command '.*'/, '$&; --help lists the commands')
+    .replace(/\(Did you mean .*/, withHyphens)
+    .replace(/^error: /, 'metadctl: ');
 }
 
 /**

@@ -66,8 +66,6 @@ const RECORD = z.object({
         .object({
           /** The members of the old cluster. */
           old_nodes: z.array(NODE),
-          /** The nodes that have set their old data aside, and so may hold new data. Only release 0.7.0 reads it. */
-          emptied: z.array(z.int()),
           /** This and the following are missing if release 0.7.0 has begun the restore. */
           backup: z
             .object({

@@ -8,7 +8,6 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { certificatesIn } from '../gateways/gateway.ts';
-import { requireStatuses } from '../gateways/show-gateway.ts';
 
 /** The result for one gateway. It is printed as JSON, so the field names are public. */
 interface Verdict {
@@ -33,7 +32,8 @@ export function checkCaCommand(options: ProgramOptions): Command {
     .action((file: string, _: unknown, command: Command) => {
       const wanted = fingerprintsIn(file);
       return withClient(command, options, async (session) => {
-        const gateways = (await requireStatuses(session)).filter(({ removed }) => !removed);
+        const status = await session.client.gateways.status({ signal: session.signal });
+        const gateways = status.gateways.filter(({ removed }) => !removed);
         const verdicts = gateways.map((gateway) => ({ name: gateway.name, ...judge(gateway, wanted) }));
         const failed = verdicts.filter(({ passed }) => !passed);
         const rows = verdicts.flatMap(({ name, passed, note }) =>
@@ -73,8 +73,7 @@ function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict,
     return fail(
       `it is not reporting (${stateOf(gateway)}), so it is unknown which CAs it trusts; start it, or run metadctl gateway mute ${name}`,
     );
-  if (authorities === null)
-    return fail('it does not report which CAs it trusts; upgrade metad-gateway on its hypervisor');
+  if (authorities === null) return fail('it has not reported which CAs it trusts; run this check again');
   if (!wanted.every((one) => authorities.includes(one)))
     return fail(`it does not trust the CA; ${EDIT}, and restart metad-gateway`);
   return problems.some(({ kind }) => kind === 'shared')

@@ -127,7 +127,7 @@ async function findHidden(
 ): Promise<string[]> {
   if (!present) return [];
   const hidden = await client.data.hidden(path, { signal });
-  return [...(hidden?.keys() ?? [])].filter((one) => isAtOrBelow(one, path));
+  return [...hidden.keys()].filter((one) => isAtOrBelow(one, path));
 }
 
 /**
@@ -172,6 +172,6 @@ function obstacleOf(member: Member, version: number): string {
   if (noAnswer?.cause === 'noLink')
     return 'is an invited learner; to see its status, specify the leader in --endpoints';
   if (status === null) return 'does not respond';
-  if ((status.erased_version ?? 0) < version) return 'has not applied the erase';
+  if (status.erased_version < version) return 'has not applied the erase';
   return printable(status.rewrite ?? 'has not begun to rewrite its files');
 }

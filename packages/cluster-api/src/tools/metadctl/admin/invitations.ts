@@ -76,19 +76,19 @@ export function inviteCommand(options: ProgramOptions): Command {
           reports: flags.reports ?? false,
           tokens: flags.tokens ?? false,
         };
-        const created = await client.cluster.invite(terms, { signal }).catch(explainOldNode);
+        const created = await client.cluster.invite(terms, { signal });
         show(created, { table: () => describeCreated(created), value: () => created.invitation });
       }),
     );
 }
 
-export function listInvitationsCommand(options: ProgramOptions): Command {
+function listInvitationsCommand(options: ProgramOptions): Command {
   return manageCommand(
     'list',
     'List the invitations created by metadctl member invite. The secrets are not shown.',
   ).action((_: unknown, command: Command) =>
     withClient(command, options, async ({ client, signal, show }) => {
-      const found = await client.cluster.invitations({ signal }).catch(explainOldNode);
+      const found = await client.cluster.invitations({ signal });
       show(found, {
         table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
         value: () => found.map(({ id }) => id).join('\n'),
@@ -97,7 +97,7 @@ export function listInvitationsCommand(options: ProgramOptions): Command {
   );
 }
 
-export function revokeInvitationCommand(options: ProgramOptions): Command {
+function revokeInvitationCommand(options: ProgramOptions): Command {
   return manageCommand('revoke', 'Revoke an invitation. Learners that already joined with it remain members.')
     .argument('<invitation>', 'ID of the invitation, as shown by metadctl invitation list', checkId)
     .action((id: string, _: unknown, command: Command) =>
@@ -155,17 +155,6 @@ function checkId(text: string): string {
   );
 }
 
-/**
- * Explains the 404 of a node whose release has no invitations. A newer node says by itself that the feature level is
- * too low.
- */
-function explainOldNode(error: unknown): never {
-  if (statusOf(error) !== 404) throw error;
-  throw new CommandError(
-    'invitations need feature level 4; upgrade all nodes, and check the level with metadctl status',
-  );
-}
-
 function describeCreated({ id, invitation, uses, expires, addresses }: NewInvitation): string {
   const learners =
     uses === null ? 'any number of learners' : `${uses} ${uses === 1 ? 'learner' : 'learners'}`;
@@ -202,16 +191,13 @@ function rowOf(invitation: Invitation): string[] {
   ];
 }
 
-/**
- * Returns the ids of the valid invitations. Returns none if the client may not list them (403), or if the cluster can't
- * have any (404, 409).
- */
+/** Returns the ids of the valid invitations, or none if the client may not list them. */
 export async function readValidInvitations({ client, signal }: ManageSession): Promise<string[]> {
   try {
     const found = await client.cluster.invitations({ signal });
     return found.filter(({ state }) => state === 'valid').map(({ id }) => id);
   } catch (error) {
-    if ([403, 404, 409].some((status) => statusOf(error) === status)) return [];
+    if (statusOf(error) === 403) return [];
     throw error;
   }
 }

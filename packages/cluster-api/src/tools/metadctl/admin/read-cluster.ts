@@ -1,6 +1,7 @@
 import { type CallOptions, type ManagedCluster, MetadError } from '@metad/metad-api/client';
 import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { findUpgradeFault } from '../../shared/health.ts';
+import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { type ClusterSplit, type EndpointStatus, findSplit } from '../framework/same-cluster-check.ts';
@@ -68,6 +69,12 @@ function expectCluster(view: ClusterView): ClusterView {
   throw new CommandError(`node ${id} has no cluster: ${waits_for ?? 'it is waiting to be added to one'}`);
 }
 
+/** Throws a CommandError if a node of this release could not work with the members. */
+export function refuseOldCluster(view: ClusterView): void {
+  const found = findUpgradeFault(view);
+  if (found !== null) throw conflict(`nothing was changed, because ${found.fault}; ${found.remedy}`);
+}
+
 function isEmpty({ status }: EndpointStatus): boolean {
   return status !== null && Object.keys(status.membership_config.membership.nodes).length === 0;
 }
@@ -101,6 +108,6 @@ export async function readEndpoints(session: ManageSession): Promise<EndpointsVi
 function explainNotFound(error: unknown): never {
   if (!(error instanceof MetadError && error.kind === 'notFound')) throw error;
   throw new CommandError(
-    'this is not a manage port, or the node runs release 0.1.0; list only manage ports of upgraded nodes in --endpoints',
+    'this is not a manage port; list only manage ports (9611 by default) in --endpoints',
   );
 }

@@ -79,8 +79,7 @@ function tableOf(
   { showsAll, isWorking }: StatusOptions,
 ): string {
   const { members, invited, isChanging } = view;
-  const isErasing = ({ status }: Member) =>
-    status !== null && (status.cleared_version ?? 0) < lastEraseVersion;
+  const isErasing = ({ status }: Member) => status !== null && status.cleared_version < lastEraseVersion;
   const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
@@ -146,7 +145,7 @@ function documentOf(member: Member, view: ClusterView, lastEraseVersion: number)
     disk_short: status?.disk_short ?? null,
     stuck_threads: status?.stuck_threads ?? null,
     dropped_log_lines: status?.dropped_log_lines ?? null,
-    erase_finished: status && (status.cleared_version ?? 0) >= lastEraseVersion,
+    erase_finished: status && status.cleared_version >= lastEraseVersion,
     ...(isInvited(member) && {
       invitation: member.invitation,
       absent: member.isAbsent,
@@ -184,17 +183,17 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
   const { version, last_applied, feature_level: level, max_feature_level: max } = status;
   return [
     ...start,
-    String(version ?? '-'),
+    String(version),
     String(last_applied?.index ?? '-'),
     String(lag ?? '-'),
     max > level ? `${level}, allows ${max}` : String(level),
     status.release,
-    status.disk_free_bytes === null ? '-' : formatBytes(status.disk_free_bytes),
+    formatBytes(status.disk_free_bytes),
     formatRoundTrip(member, view) ?? '-',
     [
       ...(member.isVoter && status.leader_priority ? [`priority ${status.leader_priority}`] : []),
       ...(absence === null ? [] : [absence]),
-      ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
+      ...status.stuck_threads.map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
       ...(isStale && isServing(member) && !isStuck({ status }) ? ['stale'] : []),
       ...(status.serving === 'lastKnown' ? ['serves its last known data'] : []),
@@ -202,7 +201,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(slowNote === null ? [] : [slowNote]),
       ...(status.disk_short ? ['disk nearly full'] : []),
-      ...((status.cleared_version ?? 0) < lastEraseVersion
+      ...(status.cleared_version < lastEraseVersion
         ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]
         : []),
     ].join(', '),

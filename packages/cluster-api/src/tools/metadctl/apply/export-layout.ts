@@ -60,7 +60,6 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
     for (const address of isHostName(name) ? Object.keys(differs) : allAddressesOf(host))
       addresses.push([address, grantFields(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
-    // metadctl 0.6.0 refuses the key `profiles`, so it is written only if the cluster has a profile.
     const { profiles, ...fields } = hostFields(host);
     add('hosts', name, { ...fields, ...(actual.profiles.size > 0 && { profiles }) }, hasFile(name));
   }

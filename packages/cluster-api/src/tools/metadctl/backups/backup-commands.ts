@@ -50,6 +50,7 @@ function backupCommand(options: ProgramOptions): Command {
       '<target>',
       'Where to write the backup: a file, a folder, s3://BUCKET/PREFIX, or - for standard output. ' +
         'To create a new folder, end its name with /',
+      parseDestination,
     )
     .option(
       '--recipient <key>',
@@ -96,12 +97,16 @@ function backupCommand(options: ProgramOptions): Command {
       'With --from-state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up',
     )
     .action((destination: string, flags: BackupFlags, command: Command) =>
-      withClient(command, options, (session) =>
-        backUpTo(destination, flags, session, {
-          identity: flags.identity,
-          connection: connectionFlagsOf(command),
-          options,
-        }),
+      withClient(
+        command,
+        options,
+        (session) =>
+          backUpTo(destination, flags, session, {
+            identity: flags.identity,
+            connection: connectionFlagsOf(command),
+            options,
+          }),
+        { isOffline: OFFLINE_FLAGS.some((name) => flags[name] !== undefined) },
       ),
     )
     .addHelpText('after', `${BACKUP_NOTES}${BUCKET_NOTES}`);
@@ -122,6 +127,8 @@ interface BackupFlags {
   readonly salvage?: boolean;
 }
 
+const OFFLINE_FLAGS = ['from_state', 'from_data_dir', 'from_survivors'] as const;
+
 async function backUpTo(
   destination: string,
   flags: BackupFlags,
@@ -141,8 +148,7 @@ async function backUpTo(
     throw new CommandError('--salvage needs --from-state', EXIT.usage);
   if (flags.identity !== undefined && flags.from_survivors === undefined)
     throw new CommandError('--identity needs --from-survivors', EXIT.usage);
-  const sourceFlags = ['from_state', 'from_data_dir', 'from_survivors'] as const;
-  const [offlineFlag, otherFlag] = sourceFlags.filter((name) => flags[name] !== undefined);
+  const [offlineFlag, otherFlag] = OFFLINE_FLAGS.filter((name) => flags[name] !== undefined);
   if (otherFlag !== undefined)
     throw new CommandError(
       withHyphens(`pass either --${offlineFlag} or --${otherFlag}, not both`),
@@ -198,6 +204,18 @@ async function backUpTo(
     warn,
   });
   show(report, { table: () => '', value: () => report.location });
+}
+
+/** `backup` has no subcommands, so it would write all data, including the secrets, to a file with such a name. */
+const LIKE_SUBCOMMAND =
+  /^(?:list|ls|create|save|now|verify|check|show|restore|status|schedule|prune|delete|remove|help)$/;
+
+function parseDestination(text: string): string {
+  if (!LIKE_SUBCOMMAND.test(text)) return text;
+  throw new CommandError(
+    `backup has no subcommand "${text}"; metadctl backup --help lists the related commands. To write a backup of all data, including secrets, to a file with that name, pass ./${text}`,
+    EXIT.usage,
+  );
 }
 
 const MAX_KEEP = 100_000;

@@ -24,8 +24,6 @@ export interface BackUpOptions extends TakeOptions {
   readonly encrypt?: Encrypt | undefined;
   readonly output?: OutputForm;
   readonly print: (text: string) => void;
-  /** The end of the summary for a plain file. By default, it says what was checked. */
-  readonly verdict?: string;
 }
 
 /**
@@ -48,7 +46,8 @@ interface Written extends Taken {
 /** Warns of an unconfirmed backup, and formats the result in the form of `--output`. `name` is what people call the file. */
 function report(name: string, written: Written, options: BackUpOptions): string {
   const { bytes, startedMs, isLocal, lines, fields, manifest } = written;
-  const { file, encrypt, warn, output = 'table', verdict = describeChecks(manifest) } = options;
+  const { file, encrypt, warn, output = 'table' } = options;
+  const verdict = describeChecks(manifest);
   const warning = warningAbout(manifest);
   if (warning !== null) warn?.(warning);
   const document = {

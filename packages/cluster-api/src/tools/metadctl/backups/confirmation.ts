@@ -13,17 +13,13 @@ export function describeChecks({ confirmedBy }: Confirmation): string {
   return `confirmed by nodes ${confirmedBy.slice(0, -1).join(', ')} and ${confirmedBy.at(-1)}, verified`;
 }
 
-/** Below `COMPARISON_LEVEL` no backup is confirmed, so none is worse than another. */
+/** A backup of a cluster below `COMPARISON_LEVEL` is never confirmed, so it is not worse than another one. */
 export function lacksConfirmation({ confirmedBy, featureLevel }: Confirmation): boolean {
   return confirmedBy.length === 0 && featureLevel >= COMPARISON_LEVEL;
 }
 
 /** Returns the warning for a new backup that is unconfirmed, or null. A single voter has done all that it can. */
-export function warningAbout({ confirmedBy, featureLevel }: Confirmation): string | null {
+export function warningAbout({ confirmedBy }: Confirmation): string | null {
   if (confirmedBy.length > 0) return null;
-  const cause =
-    featureLevel < COMPARISON_LEVEL
-      ? `Consistency checks need feature level ${COMPARISON_LEVEL}; upgrade all nodes`
-      : 'Too few voters responded, or their data differs. If the quorum is lost, this is expected, and you can still restore the backup. Otherwise, run metadctl check data';
-  return `no quorum has confirmed this backup, so it may contain undetected damage from its source node. ${cause}`;
+  return 'no quorum has confirmed this backup, so it may contain undetected damage from its source node. Too few voters responded, or their data differs. If the quorum is lost, this is expected, and you can still restore the backup. Otherwise, run metadctl check data';
 }

@@ -74,8 +74,6 @@ async function list(session: ManageSession): Promise<void> {
 
 async function retire(name: string, session: ManageSession): Promise<void> {
   const { client, signal, show } = session;
-  // A node of an earlier release would return 404, as for an unknown name.
-  await readPlaces(session);
   await client.cluster.retireBackupPlace(name, { signal });
   show(
     { name, retired: true },

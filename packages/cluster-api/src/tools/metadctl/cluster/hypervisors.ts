@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { GatewayStatus } from '@metad/metad-api/client';
 import { printable, shellWord } from '../../shared/text.ts';
 import { type RecordedNode, votersOf } from '../access/cluster-record.ts';
-import { conflict, statusOf } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 import { endpointOf } from '../setup/node-settings.ts';
 import { registerOwnGateway } from '../setup/own-gateway.ts';
 import type { KnownCluster } from './known-cluster.ts';
@@ -17,16 +17,10 @@ const LEARN_MS = 10_000;
 /** Then a gateway needs up to 5 s to fail, calls a member unreachable after 20 s, and says so with its next probe. */
 const REPORT_MS = LEARN_MS + 30_000;
 
-/** From a node of release 0.6.0, it gets only the names of the gateways, without their state and release. */
 export function listGateways(cluster: KnownCluster): Promise<readonly Gateway[]> {
   return cluster.withSession(async ({ client, signal }) => {
-    try {
-      return (await client.gateways.status({ signal })).gateways.filter(({ removed }) => !removed);
-    } catch (error) {
-      if (statusOf(error) !== 404) throw error;
-      const names = new Set((await client.gateways.list({ signal })).map(({ name }) => name));
-      return [...names].map((name) => ({ name, state: 'unknown' as const, release: null }));
-    }
+    const { gateways } = await client.gateways.status({ signal });
+    return gateways.filter(({ removed }) => !removed);
   });
 }
 
@@ -57,7 +51,7 @@ export async function expectGatewaysAt(
   if (cluster.isForced) return;
   const cutOff: Gateway[] = [];
   await cluster.withSession(async ({ client, signal }) => {
-    for (const gateway of active.filter(({ release }) => release !== null)) {
+    for (const gateway of active) {
       const { state, warnings } = await client.gateways.show(gateway.name, { signal });
       const isUnreachable = (node: RecordedNode) => warnings.some((text) => text.includes(endpointOf(node)));
       if (state === 'silent' || others.every(isUnreachable)) cutOff.push(gateway);

@@ -30,16 +30,11 @@ export async function addLearner(address: string, flags: LearnerFlags, cluster: 
   const { machines } = await surveyWithQuorum(() => [address], cluster);
   const hypervisors: Machine[] = [];
   for (const one of flags.for ?? []) hypervisors.push(await cluster.machineAt(one));
-  for (const machine of hypervisors) {
-    if (!(await machine.test('metad-gateway --help 2>&1 | grep -qw prefer')))
-      throw new CommandError(
-        `${machine.address}: --for needs metad-gateway 0.7.0 or later on this hypervisor`,
-      );
+  for (const machine of hypervisors)
     if (!(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]')))
       throw new CommandError(
         `${machine.address}: its gateway is not set up; run metad-gateway setup on that hypervisor first`,
       );
-  }
   const { learners } = cluster.record;
   const plan = planLearner(machines, cluster.record, {
     address,
@@ -66,7 +61,7 @@ export function tellToPrefer(address: string, cluster: KnownCluster): void {
   const url = shellWord(endpointOf({ address }));
   cluster.print(`To let gateways use this learner, run: metadctl gateway assign NAME... --prefer ${url}`);
   cluster.print(
-    `If a gateway runs release 0.7.0 or has "prefer" in its configuration file, run this on its hypervisor instead: metad-gateway prefer ${url}`,
+    `If a gateway has "prefer" in its configuration file, run this on its hypervisor instead: metad-gateway prefer ${url}`,
   );
 }
 

@@ -5,7 +5,7 @@ import { withMembers } from '../setup/cluster-plan.ts';
 import { askEach, waitForNodes } from '../setup/form-cluster.ts';
 import { clusterAddressOf, endpointOf } from '../setup/node-settings.ts';
 import { moveSchedule } from './backup-schedule.ts';
-import { expectGatewaysAt, listGateways, namesOf, tellHypervisors } from './hypervisors.ts';
+import { expectGatewaysAt, tellHypervisors } from './hypervisors.ts';
 import { planSetup, START } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
 import { recordOf, setUpLearner, tellToPrefer } from './learner.ts';
@@ -36,12 +36,6 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   const down = moved.filter(({ id }) => !present.has(id));
   const movesAll = votersOf(planned).every(({ id }) => moved.some((node) => node.id === id));
   const canFollow = !movesAll || (live.length > 0 && moved.length > 1);
-  const gateways = movesAll && canFollow ? await listGateways(cluster) : [];
-  const old = gateways.filter(({ state, release }) => release === null && ['up', 'unknown'].includes(state));
-  if (old.length > 0 && !cluster.isForced)
-    throw conflict(
-      `these gateways may run release 0.6.0, which cannot discover the nodes' new addresses; upgrade them, or pass --force: ${namesOf(old)}`,
-    );
   if (live[0] !== undefined && down.length === 0) await cluster.expectSpare(live[0].id);
   if (!(await cluster.agreesTo(plan, machines))) return;
   const steps = await planSetup(moved, machines.installed, cluster, planned);

@@ -31,7 +31,7 @@ export async function replace(
   await machines.include([address]);
   const plan = planReplacement(machines, { old, node }, view);
   const present = machines.installed.get(address);
-  if (present === undefined) await cluster.installer.findLacking([address]);
+  await cluster.installer.findLacking([address]);
   if (!(await cluster.agreesTo(plan, machines))) return;
   cluster.record = record;
   await cluster.installer.prepare([address]);

@@ -22,7 +22,7 @@ type Restore = NonNullable<ClusterRecord['restore']>;
 
 export function noteProgress(changes: Partial<Restore['unfinished']>, cluster: KnownCluster): Promise<void> {
   const restore = cluster.record.restore as Restore;
-  const unfinished = { old_nodes: [], emptied: [], ...restore.unfinished, ...changes };
+  const unfinished = { old_nodes: [], ...restore.unfinished, ...changes };
   return cluster.save({ restore: { ...restore, unfinished } });
 }
 
@@ -51,10 +51,8 @@ export async function switchClusters(plan: RestorePlan, machines: Machines, clus
   cluster.print(`node ${first.id} serves the new cluster ${id}, from version ${restore?.version}`);
   await tellHypervisors('restored', cluster);
 
-  const emptied = new Set(restore?.unfinished?.emptied);
   for (const node of others) {
     await setAside(node);
-    await noteProgress({ emptied: [...emptied.add(node.id)] }, cluster);
     await machines.at(node.address).machine.run(START);
   }
   const statuses = await waitForNodes(others, cluster);

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { readSurvivor, VERSION_STEP } from '@metad/kv-store/internal';
+import { readSurvivor } from '@metad/kv-store/internal';
 import { type RecordedNode, votersOf } from '../access/cluster-record.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
@@ -65,7 +65,7 @@ export async function restore(
     ? planRest(machines, job)
     : planRestore(machines, { record, voters, isForced, backup: undefined, restored: undefined });
   const added = voters.filter((address) => !machines.installed.has(address));
-  await cluster.installer.findLacking(added);
+  await cluster.installer.findLacking(voters);
   const schedule = await findSchedule(
     voters.flatMap((one) => machines.installed.get(one)?.machine ?? []),
     cluster,
@@ -98,9 +98,7 @@ function planRest(machines: Machines, { voters, cluster: { record, isForced } }:
   return planRestore(machines, { record, voters, isForced, backup, restored: record.cluster });
 }
 
-/**
- * `--checksum` replaces the confirmation, as in release 0.7.0, unless the survey has seen writes that would be lost.
- */
+/** `--checksum` replaces the confirmation, unless the survey has seen writes that would be lost. */
 function needsQuestion({ risks, losses }: RestorePlan, { flags, cluster, accepted }: Job): boolean {
   const asked = flags.checksum === undefined ? risks : cluster.isForced ? [] : losses;
   return asked.some((risk) => !accepted.has(risk));
@@ -180,7 +178,6 @@ async function begin(backup: Backup, machines: Machines, job: Job): Promise<bool
       version: restored.version,
       unfinished: {
         old_nodes: [...new Map(old_nodes.map(({ id, address }) => [address, { id, address }])).values()],
-        emptied: [],
         backup: facts,
         accepted: [...job.accepted],
         before: record,
@@ -232,13 +229,11 @@ async function stage(
 ) {
   const machine = await cluster.machineAt(first.address);
   const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
-  // Release 0.6.0 does not have `--after_version`, so it is passed only if it matters.
-  const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
   const values = {
     DATA: node.dataDir,
     ID: first.id,
     ADDRESS: clusterAddressOf(first),
-    FLOOR: isAhead ? floor : '',
+    FLOOR: floor,
   };
   const output = await machine.run(SCRIPTS.stageBackup, values, createReadStream(file));
   for (const [, warning = ''] of output.matchAll(/^WARNING: (.*)/gm)) cluster.warn(warning);

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { refuseOldCluster } from '../admin/read-cluster.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { askEach, isStatus } from '../setup/form-cluster.ts';
@@ -144,7 +145,10 @@ export async function surveyWithQuorum(addresses: () => readonly string[], clust
   }
   await askMembers();
   const view = await cluster.waitFor(
-    ({ hasQuorum, leader }) => (hasQuorum && leader !== null ? null : 'the cluster has no quorum'),
+    (found) => {
+      refuseOldCluster(found);
+      return found.hasQuorum && found.leader !== null ? null : 'the cluster has no quorum';
+    },
     QUORUM_PATIENCE_MS,
     `\n${advice}`,
   );

@@ -1,3 +1,4 @@
+import { isTooOld, OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import type { ClusterView } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
@@ -50,7 +51,8 @@ export async function upgrade(
   const { due, done } = plan;
   const firstMember = due.find(({ node }) => !node.isLearner);
   if (firstMember !== undefined) await cluster.expectSpare(firstMember.node.id);
-  if (!(await cluster.agreesTo(plan, machines))) return;
+  const risks = [...plan.risks, ...(due.length > 0 ? await risksOfOldGateways(cluster) : [])];
+  if (!(await cluster.agreesTo({ ...plan, risks }, machines))) return;
   if (due.length > 0) await backUpBesideKeys(`before-${release}`, cluster);
   await cluster.save();
 
@@ -76,6 +78,14 @@ export async function upgrade(
     );
   if (hasShortLife && (flags.renew || (await agreesToRenew(cluster))))
     await renew(addresses, undefined, cluster);
+}
+
+async function risksOfOldGateways(cluster: KnownCluster): Promise<string[]> {
+  const old = (await listGateways(cluster)).filter(({ release }) => release !== null && isTooOld(release));
+  if (old.length === 0) return [];
+  return [
+    `These gateways are older than ${OLDEST_RELEASE}, so their VMs may get no metadata after the upgrade; upgrade these gateways first: ${namesOf(old)}`,
+  ];
 }
 
 async function tellWhatIsOlder(release: string, cluster: KnownCluster): Promise<void> {

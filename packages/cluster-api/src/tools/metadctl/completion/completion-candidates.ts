@@ -72,7 +72,7 @@ function locate(program: Command, words: readonly string[]): Position {
       const option = owner.options.find(({ long, short }) => declared === long || declared === short);
       pendingOption = option?.required ? option : null;
     } else {
-      const next = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
+      const next = command.commands.find((one) => one.name() === word);
       if (next === undefined) operands += 1;
       else command = next;
     }

@@ -42,7 +42,6 @@ export function listCommand(options: ProgramOptions): Command {
     'list',
     'List the keys directly below a path. Keys that have children end with a slash.',
   )
-    .alias('ls')
     .argument('[path]', 'Path in the metadata, such as /nodes/web-1', '/')
     .action((path: string, _flags: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
@@ -74,13 +73,7 @@ export function findCommand(options: ProgramOptions): Command {
         const onHidden = (match: string) => hidden.add(match);
         for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
           found.set(match, value);
-        if (found.size === 0) {
-          const cannotSearchHidden = (await client.data.hidden(path, { signal })) === null;
-          const limit = cannotSearchHidden
-            ? "; a node before release 0.4.0 can't search hidden values (values at paths that also have children)"
-            : '';
-          throw new CommandError(`found no ${JSON.stringify(text)}${limit}`, EXIT.notFound);
-        }
+        if (found.size === 0) throw new CommandError(`found no ${JSON.stringify(text)}`, EXIT.notFound);
         if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);
         show(Object.fromEntries(found), {
           table: () => formatTable([...found].map((match) => rowOf(match, hidden))),

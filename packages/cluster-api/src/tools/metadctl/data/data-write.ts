@@ -34,7 +34,6 @@ last line break. --raw stores any text file whole.
 /** `put`: stores one value, or a document. */
 export function putCommand(options: ProgramOptions): Command {
   const put = dataWriteCommand('put', 'Store a value, or the contents of a file, at a path.')
-    .alias('set')
     .argument('[value]', 'Value to store. Omit the value if you pass --file')
     .option(
       '-f, --file <file>',
@@ -97,9 +96,8 @@ function documentOf(value: string | undefined, flags: PutFlags): Parsed {
 
 /** `delete`: removes everything at and below a path. */
 export function deleteCommand(options: ProgramOptions): Command {
-  return dataWriteCommand('delete', 'Remove a value, or everything below a path.')
-    .alias('rm')
-    .action((path: string, flags: DataFlags, command: Command) =>
+  return dataWriteCommand('delete', 'Remove a value, or everything below a path.').action(
+    (path: string, flags: DataFlags, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal } = session;
         const { content, matches, hasWildcard } = await select(client, { path, where: flags.where }, signal);
@@ -110,7 +108,7 @@ export function deleteCommand(options: ProgramOptions): Command {
         const plan = await planChanges(changes, content, session);
         await write({ ...plan, needsConsent: hasWildcard }, flags, session);
       }),
-    );
+  );
 }
 
 /** Refuses an empty path, because an unset variable in a script must not mean all data. */

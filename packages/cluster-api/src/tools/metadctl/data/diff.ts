@@ -83,7 +83,6 @@ async function compare(
   return readAllPages(client, { from, to, path, tree }, signal);
 }
 
-/** The result is still truncated if the node has release 0.7.0 or an older one, which sends no cursor. */
 async function readAllPages(
   client: MetadManageClient,
   query: DiffQuery,

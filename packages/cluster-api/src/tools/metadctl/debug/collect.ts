@@ -6,7 +6,7 @@ import type { EndpointClient } from '../framework/same-cluster-check.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 
-/** metadctl redacts the status itself, so that the status of an older release is safe too. */
+/** metadctl redacts the status itself, so that the bundle has only the fields that are known to be safe. */
 const STATUS_FIELDS: Allowlist = {
   verbatim: [
     ...['state', 'release', 'cluster', 'instance', 'addr', 'host', 'stuck_threads'],

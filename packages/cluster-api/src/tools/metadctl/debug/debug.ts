@@ -31,7 +31,7 @@ const ADVICE = new Map<number | null, string>([
     403,
     'Use a credential with the scope admin, and do not list invited learners (read-only nodes that have joined with an invitation) in --endpoints',
   ],
-  [404, 'Check that this is a manage port, and upgrade the node if its release is older than 0.9.0'],
+  [404, 'Check that this is a manage port'],
   [409, 'Wait until the other CPU profile has finished, and run the command again'],
 ]);
 const DEFAULT_ADVICE = 'Check that the node is running and reachable, and read the log on its machine';

@@ -90,10 +90,6 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
     warnings.push(
       `ignored ${plural(failingBefore, 'host that was', 'hosts that were')} failing before version ${version}`,
     );
-  if (flags.ignore_failing && counts.failed && failingBefore === undefined)
-    warnings.push(
-      "this node can't tell which hosts were failing before this version, so --ignore-failing has no effect; upgrade the node, or pass another voter to --endpoints",
-    );
   return warnings;
 }
 

@@ -16,6 +16,7 @@ import {
   guardWrites,
   probeEndpoints,
   probeTimes,
+  refuseOldNode,
 } from './same-cluster-check.ts';
 
 // The base of every command that talks to a node's manage port. `manageCommand` declares the connection options, and
@@ -136,16 +137,26 @@ function option(flags: string, help: string): Option {
   return made.env(`METADCTL_${made.attributeName().toUpperCase()}`).helpGroup(COMMON_OPTIONS);
 }
 
-/** Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. */
+/**
+ * Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. It first checks the
+ * release of the node, unless the command `isOffline` and so must not contact the endpoints.
+ */
 export async function withClient<T>(
   command: Command,
   options: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
+  { isOffline = false } = {},
 ): Promise<T> {
   const { output }: ManageFlags = command.opts();
   const flags = connectionFlagsOf(command);
+  const checkAndAct = async (session: ManageSession) => {
+    const { eachNode, signal } = session;
+    if (!isOffline)
+      await refuseOldNode(eachNode({ retries: false }), { signal, timeoutMs: probeTimes().writeMs });
+    return await act(session);
+  };
   try {
-    return await withConnection({ ...flags, output }, options, act, (error, hasSentWrite) =>
+    return await withConnection({ ...flags, output }, options, checkAndAct, (error, hasSentWrite) =>
       failureAdvice(command, error, hasSentWrite),
     );
   } catch (error) {

@@ -8,23 +8,25 @@ export interface PreviewResult {
   readonly warnings: readonly string[];
 }
 
-const UNKNOWN = 'so this dry run does not show the warnings and errors that the cluster would return';
-
 /**
  * Awaits the node's preview of a write, and throws the error that the write would throw. In a dry run, a 403 becomes a
  * warning, so that a read-only credential can still look for drift.
  */
 export async function awaitPreview(
-  asking: Promise<WritePreview | null>,
+  asking: Promise<WritePreview>,
   { dry_run: isDry }: { readonly dry_run?: true },
 ): Promise<PreviewResult> {
   try {
     const preview = await asking;
-    if (preview !== null) return { preview, warnings: preview.warnings };
-    return { preview, warnings: isDry ? [`this node's release cannot preview writes, ${UNKNOWN}`] : [] };
+    return { preview, warnings: preview.warnings };
   } catch (error) {
     if (!isDry || statusOf(error) !== 403 || !(error instanceof Error)) throw error;
     const reason = refusalText(error);
-    return { preview: null, warnings: [`the write would be refused (${reason}), ${UNKNOWN}`] };
+    return {
+      preview: null,
+      warnings: [
+        `the write would be refused (${reason}), so this dry run does not show the warnings and errors that the cluster would return`,
+      ],
+    };
   }
 }

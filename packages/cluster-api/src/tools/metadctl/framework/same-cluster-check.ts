@@ -1,5 +1,5 @@
 import type { ClusterStatus, ManageConnectionOptions, MetadManageClient } from '@metad/metad-api/client';
-import { CommandError, EXIT } from './command-error.ts';
+import { CommandError, EXIT, statusOf } from './command-error.ts';
 
 // Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes creates several
 // clusters, and a write would then reach only one of them. The check runs before a command's first write, and in
@@ -72,7 +72,21 @@ async function askStatus(
 ): Promise<EndpointStatus> {
   const [answer] = await Promise.allSettled([client.cluster.status(options)]);
   options.signal.throwIfAborted();
+  if (answer.status === 'rejected' && isTooOldError(answer.reason)) throw answer.reason;
   return { host: new URL(endpoint).host, status: answer.status === 'fulfilled' ? answer.value : null };
+}
+
+/** Whether the client has rejected a node's status because of its release. That error has no HTTP status. */
+export function isTooOldError(error: unknown): boolean {
+  return Object(error).kind === 'invalid' && statusOf(error) === null;
+}
+
+/**
+ * Throws a MetadError if the first endpoint that responds is too old, because such a node may silently ignore a part of
+ * a request. Other failures prove nothing, and are left to the command's own requests.
+ */
+export async function refuseOldNode(nodes: readonly EndpointClient[], options: ProbeOptions): Promise<void> {
+  for (const node of nodes) if ((await askStatus(node, options)).status !== null) return;
 }
 
 /** Compares the cluster ids of all endpoints. An endpoint without a response or without a cluster is ignored. */

@@ -1,7 +1,7 @@
 import type { AssignmentChange, AssignmentResult } from '@metad/metad-api/client';
 import { listNames } from '../../shared/gateway-checks.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 import { confirm, hasTerminal } from '../framework/confirm.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { createNetworks, describeCreated } from './add-gateway.ts';
@@ -52,16 +52,7 @@ async function confirmDisruption(
   change: AssignmentChange,
   { client, signal, warn }: ManageSession,
 ): Promise<readonly string[]> {
-  const { disruptive, warnings = [] } = await client.gateways
-    .assign({ ...change, dryRun: true }, { signal })
-    .catch((error: unknown) => {
-      if (statusOf(error) !== 400) throw error;
-      // A node of release 0.8.0 has no dry run. If the change itself is invalid, the write fails with the same error.
-      const warnings = [
-        'the node cannot preview this change, so it is unknown whether the change would move a VLAN to another tenant or leave VMs without metadata',
-      ];
-      return { disruptive: Boolean(change.force || change.accept || change.remove), warnings };
-    });
+  const { disruptive, warnings = [] } = await client.gateways.assign({ ...change, dryRun: true }, { signal });
   if (!disruptive) return [];
   for (const warning of warnings) warn(printable(warning));
   await confirm('Change the assignment?', signal);

@@ -8,7 +8,7 @@ import { duration, formatMs } from '../../../common/values/values.ts';
 import { shortDigest } from '../../shared/gateway-checks.ts';
 import { plural, printable, shellWord, shortTime } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm, hasTerminal } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
@@ -26,7 +26,7 @@ import {
   enrollmentSteps,
 } from './add-gateway.ts';
 import { assignGateways } from './assign-gateways.ts';
-import { formatGateway, listGateways, readStatuses, requireStatuses } from './show-gateway.ts';
+import { formatGateway, listGateways, readStatuses } from './show-gateway.ts';
 
 interface AddFlags {
   readonly network?: readonly BridgedNetwork[];
@@ -268,10 +268,7 @@ function showCommand(options: ProgramOptions): Command {
     .argument(...NAME)
     .action((name: string, _: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const gateway = await unlessOldNode(
-          session.client.gateways.show(name, { signal: session.signal }),
-          session,
-        );
+        const gateway = await session.client.gateways.show(name, { signal: session.signal });
         session.show(gateway, { table: () => formatGateway(gateway), value: () => gateway.state });
       }),
     );
@@ -285,23 +282,13 @@ function muteCommand(word: 'mute' | 'unmute', options: ProgramOptions): Command 
   const mark = manageCommand(word, help);
   return mark.argument(...NAME).action((name: string, _: unknown, command: Command) =>
     withClient(command, options, async (session) => {
-      await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
+      await session.client.gateways.setOff(name, off, { signal: session.signal });
       const text = off
         ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared when you run "metadctl gateway unmute ${name}", when the gateway next starts, or when it contacts the cluster more than an hour from now`
         : `the gateway ${name} is not marked as off; metadctl check health shows a warning if it stops reporting`;
       session.show({ name, off }, { table: () => text, value: () => name });
     }),
   );
-}
-
-/** A 404 means an unknown name, or a node of release 0.6.0. A second request tells which. */
-async function unlessOldNode<T>(asking: Promise<T>, session: ManageSession): Promise<T> {
-  try {
-    return await asking;
-  } catch (error) {
-    if (statusOf(error) === 404) await requireStatuses(session);
-    throw error;
-  }
 }
 
 function removeCommand(options: ProgramOptions): Command {

@@ -16,7 +16,6 @@ import {
   summaryOf,
 } from '../../shared/gateway-checks.ts';
 import { printable, shortTime } from '../../shared/text.ts';
-import { CommandError, statusOf } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
@@ -26,18 +25,6 @@ import { formatTable } from '../framework/output.ts';
 const KEY_HEADINGS = ['NAME', 'KEY', 'CREATED', 'EXPIRES', 'NETWORKS'];
 /** These come last, so that scripts find the columns of the keys in their places. */
 const STATUS_HEADINGS = ['STATE', 'HEARD', 'RELEASE', 'CA', 'GUARD', 'NICS', 'PROBLEMS'];
-
-/** Returns the condition of all gateways. It fails at a node of release 0.6.0, and says why. */
-export async function requireStatuses({ client, signal }: ManageSession): Promise<readonly GatewayStatus[]> {
-  try {
-    return (await client.gateways.status({ signal })).gateways;
-  } catch (error) {
-    if (statusOf(error) !== 404) throw error;
-    throw new CommandError(
-      'the node that responded runs a release that does not report the status of gateways; upgrade all nodes',
-    );
-  }
-}
 
 /** Returns the condition of each gateway by name. After a failure the map is empty, so that keys can still be managed. */
 export async function readStatuses({

@@ -65,7 +65,7 @@ export async function addressToAsk(text: string, session: ManageSession): Promis
   const ip = await findAddress(text, session);
   if (ip === undefined) return undefined;
   // This path shows no data, so the response is cheap. Only its refusals are needed.
-  const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
+  const { refusals } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
   for (const refusal of refusals)
     if (refusal.status === 401) warn(`${ip}: ${describeClientRefusal(refusal)}`);
   return ip;
@@ -113,7 +113,7 @@ async function readView(
   const ask = (at: string) =>
     client.explain({ ip: addressGrant.address, path: at, limit: MAX_VALUES }, { signal });
   const first = await ask(path ?? '/self');
-  const { range = null } = first;
+  const { range } = first;
   const rangeState = range === null ? null : await client.ranges.get(range, { signal });
   const grant = rangeState?.found ? grantOf(rangeState.value) : addressGrant;
   const allowed = allowedOutsideSelf(grant);

@@ -37,7 +37,7 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
   const list = await askGateways(flags, session);
   const hosts = list.hosts.slice(0, MAX_PRUNED);
   const left = list.hosts.length - hosts.length;
-  const { doubtful = [], uuidsOnly = [] } = list;
+  const { doubtful } = list;
   if (session.output === 'table') {
     session.print(`Enrolled hosts whose VM is gone: ${list.hosts.length} of ${list.enrolled}.`);
     const rows = hosts.map(({ name, enrolled: { network, uuid, vm } }) => [
@@ -53,10 +53,6 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
   }
   const warnings =
     left > 0 ? [`one write removes at most ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [];
-  if (hosts.length > 0 && uuidsOnly.length > 0)
-    warnings.push(
-      `the gateway ${uuidsOnly[0]} reports only the UUIDs of its VMs, so a stopped VM that is transient or has a new UUID appears to be deleted; upgrade the gateway, or check that the VMs of the listed hosts no longer exist`,
-    );
   if (session.output !== 'table')
     warnings.push(
       ...doubtful.map(

@@ -38,7 +38,7 @@ export function showCommand(options: ProgramOptions): Command {
         const risk = vm?.reboot === 'at-risk' ? [`${REBOOT_RISK}; ${vm.remedy}`] : [];
         const documents = documentsOf(host, addressGrants).map((one) => ({
           ...one,
-          ...(last && { lastRequest: last.request }),
+          lastRequest: last.request,
           ...(vm && { vm }),
           ...(warnings.length > 0 && { warnings }),
         }));
@@ -77,7 +77,7 @@ async function readVm({ record }: Host, { client, signal }: ManageSession): Prom
 
 /** What the nodes have seen of a host's guest. */
 interface Seen {
-  readonly last: LastRequest | null;
+  readonly last: LastRequest;
   readonly vm: HostVm | undefined;
 }
 
@@ -139,8 +139,8 @@ function formatHost(host: Host, seen: Seen): string {
 }
 
 function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
-  const lastAsked = last === null ? '' : formatLastRequest(last);
-  if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
+  const lastAsked = formatLastRequest(last);
+  if (record === null) return [`  last asked:  ${printable(lastAsked)}`];
   const { id, condition, profiles = [] } = record;
   const files = filesWithOrigins(record.files, record.profileFiles);
   const members = Object.entries(membersOf(record)).map(([name, value]) => {

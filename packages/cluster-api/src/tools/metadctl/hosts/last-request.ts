@@ -1,7 +1,6 @@
 import type { GuestRequest } from '@metad/metad-api/client';
 import type { Host } from '../../shared/hosts/host.ts';
 import { ago } from '../../shared/text.ts';
-import { statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /**
@@ -17,40 +16,31 @@ export interface LastRequest {
   readonly hasGaps: boolean;
 }
 
-/**
- * Reads a host's last request. Returns null if the node's release has no request log, or if the host has several
- * addresses and no record, as below feature level 3.
- */
+/** Reads a host's last request. */
 export async function readLastRequest(
   { record, addressGrants }: Host,
   session: ManageSession,
-): Promise<LastRequest | null> {
+): Promise<LastRequest> {
   const { client, signal } = session;
-  if (record === null && addressGrants.length > 1) return null;
   const who = record === null ? { address: addressGrants[0]?.address } : { host: record.name };
-  try {
-    const {
-      requests,
-      silent: unreachable,
-      gaps,
-    } = await client.audience.requests({
-      ...who,
-      limit: MAX_REQUESTS,
-      signal,
-    });
-    // Requests from before the host got its address were another machine's, and are not attributed to a host. They are
-    // considered only while they are still open. A request that is not `identified` has the address of a proxy.
-    const requestsOfHost = requests.filter(
-      (one) => one.identified && (one.host === (record?.name ?? null) || one.waiting),
-    );
-    return {
-      request: requestsOfHost.find(({ waiting }) => waiting) ?? requestsOfHost[0] ?? null,
-      hasGaps: unreachable.length + gaps.length > 0,
-    };
-  } catch (error) {
-    if (statusOf(error) === 404) return null;
-    throw error;
-  }
+  const {
+    requests,
+    silent: unreachable,
+    gaps,
+  } = await client.audience.requests({
+    ...who,
+    limit: MAX_REQUESTS,
+    signal,
+  });
+  // Requests from before the host got its address were another machine's, and are not attributed to a host. They are
+  // considered only while they are still open. A request that is not `identified` has the address of a proxy.
+  const requestsOfHost = requests.filter(
+    (one) => one.identified && (one.host === (record?.name ?? null) || one.waiting),
+  );
+  return {
+    request: requestsOfHost.find(({ waiting }) => waiting) ?? requestsOfHost[0] ?? null,
+    hasGaps: unreachable.length + gaps.length > 0,
+  };
 }
 
 export function formatLastRequest({ request, hasGaps }: LastRequest): string {

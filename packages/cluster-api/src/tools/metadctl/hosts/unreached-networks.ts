@@ -53,6 +53,6 @@ function adviceFor(network: string): string {
 
 async function isUnreached(ip: string, { client, signal }: ManageSession): Promise<boolean> {
   // This path shows no data, so the response is cheap.
-  const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
+  const { refusals } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
   return refusals.some(({ cause, certain }) => cause === 'network' && certain);
 }

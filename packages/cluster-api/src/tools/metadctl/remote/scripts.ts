@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-// The programs that metadctl sends to machines. They need only Debian and a package of metad, so they suit earlier releases
-// too. A variable in capitals is a value from `Machine.run`. bundle.mjs replaces this module by the texts.
+// The programs that metadctl sends to machines. They need only Debian and a package of metad. A variable in capitals is
+// a value from `Machine.run`. bundle.mjs replaces this module by the texts.
 
 /** Without its comments, which would only fill the log of sudo. */
 function read(name: string): string {

@@ -8,8 +8,7 @@ import { withHyphens } from '../framework/option-spelling.ts';
 type Flags = Readonly<Record<string, string | undefined>>;
 
 const WITH_KEYS = /metadctl (init --add|cluster (?!command)[a-z-]+)/g;
-/** Nodes of earlier releases still advise `metadctl found`. */
-const WITH_CONNECTION = /metadctl (status|found|backup(?= FILE)|(check|member|invitation|gateway) [a-z-]+)/g;
+const WITH_CONNECTION = /metadctl (status|backup(?= FILE)|(check|member|invitation|gateway) [a-z-]+)/g;
 
 /** Adds `keys` to the commands in a text that use the key directory, and `connection` to the others. */
 export function withFlags(text: string, keys: Flags, connection: Flags = {}): string {

@@ -5,6 +5,7 @@ import type { ClusterRecord, RecordedNode } from '../access/cluster-record.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
+import { isTooOldError } from '../framework/same-cluster-check.ts';
 import type { KeyDirectory } from './key-directory.ts';
 import { endpointOf } from './node-settings.ts';
 
@@ -34,7 +35,10 @@ export function connectionTo(endpoints: readonly string[], keys: KeyDirectory) {
   return { endpoints: endpoints.join(), ca: keys.authorityFile, token_file: keys.tokenFile };
 }
 
-/** Queries each endpoint once. For an endpoint that returns no status, the result is a string with the reason. */
+/**
+ * Queries each endpoint once. For an endpoint that returns no status, the result is a string with the reason. Throws a
+ * CommandError if a node is too old.
+ */
 export function askEach(
   endpoints: readonly string[],
   { keys, options }: Access,
@@ -43,9 +47,10 @@ export function askEach(
   return withConnection(connectionTo(endpoints, keys), options, async ({ eachNode, signal }) => {
     const answers = await Promise.all(
       eachNode({ retries: false }).map(({ client }) =>
-        client.cluster
-          .status({ signal, timeoutMs: ANSWER_TIMEOUT_MS })
-          .catch((error) => printable(reasonOf(error))),
+        client.cluster.status({ signal, timeoutMs: ANSWER_TIMEOUT_MS }).catch((error) => {
+          if (isTooOldError(error)) throw error;
+          return printable(reasonOf(error));
+        }),
       ),
     );
     signal.throwIfAborted();
@@ -110,11 +115,7 @@ export async function formCluster(
     keys.save(latest);
     await found(nodes, access);
   }
-  const [status] = await waitForNodes(
-    nodes,
-    access,
-    (statuses) => findUnready(statuses) ?? (wasReady ? null : findLowLevel(statuses)),
-  );
+  const [status] = await waitForNodes(nodes, access, findUnready);
   latest = { ...latest, cluster: status?.cluster ?? undefined };
   keys.save(latest);
   const voters = status?.membership_config.membership.configs.at(-1) ?? [];
@@ -152,14 +153,6 @@ function findUnready(statuses: readonly ClusterStatus[]): string | null {
     throw conflict('the nodes belong to different clusters; run metadctl check health');
   const leaderless = statuses.find(({ current_leader }) => current_leader === null);
   return leaderless === undefined ? null : `node ${leaderless.id} has no leader`;
-}
-
-/** A new cluster raises its feature level soon after the first election. Until then it would refuse a gateway. */
-function findLowLevel(statuses: readonly ClusterStatus[]): string | null {
-  const level = Math.min(...statuses.map(({ max_feature_level }) => max_feature_level));
-  return statuses.every(({ feature_level }) => feature_level >= level)
-    ? null
-    : `waiting for feature level ${level}`;
 }
 
 /** The node's disk may just be unmounted, so metadctl does not replace the node by itself. */

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type RecordedNode, readRecord } from '../access/cluster-record.ts';
 import { MemberChanges } from '../admin/member-changes.ts';
+import { readCluster, refuseOldCluster } from '../admin/read-cluster.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { rethrowWith, withFlags } from './advice.ts';
@@ -107,6 +108,11 @@ export async function makeCluster(
 async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
   const { keys, context, options } = job;
   const plan = withChoices(await planAdditions(addresses, job), job);
+  await withConnection(
+    connectionTo(plan.record.nodes.map(endpointOf), keys),
+    options,
+    async ({ client, signal }) => refuseOldCluster(await readCluster(client.cluster, { signal })),
+  );
   if (!(await startNodes(plan, job))) return;
   const statuses = await waitForNodes(plan.nodes, job);
   const wiped = plan.nodes.find(({ id }, at) => plan.voters.includes(id) && statuses[at]?.cluster === null);
@@ -124,7 +130,7 @@ async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
   if (member !== undefined) keys.save(updated(plan.record, member));
   options.print(
     `\nThe context ${context.name} now includes the new nodes. Gateways discover them automatically.\n` +
-      `If a gateway uses fixed_nodes or runs release 0.6.0, add the new nodes to its configuration file: ${plan.nodes.map(endpointOf).join(', ')}`,
+      `If a gateway uses fixed_nodes, add the new nodes to its configuration file: ${plan.nodes.map(endpointOf).join(', ')}`,
   );
   options.print(OWN_SETTINGS_ADVICE);
   if (keys.has('backup.env'))

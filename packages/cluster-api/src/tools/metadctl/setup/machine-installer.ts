@@ -1,6 +1,7 @@
+import { isTooOld, OLDEST_RELEASE, UPGRADE_STEP } from '@metad/metad-api/internal/releases';
 import { printable } from '../../shared/text.ts';
 import type { RecordedNode } from '../access/cluster-record.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import type { Installer } from './installer.ts';
 import { type Machine, readPackage } from './machine.ts';
@@ -46,7 +47,7 @@ export class MachineInstaller implements Installer {
   }
 
   async check(node: RecordedNode, file: NodeFile): Promise<void> {
-    await this.#setUp(node, file, 'metadctl setup --dry_run -');
+    await this.#setUp(node, file, 'metadctl setup --dry-run -');
   }
 
   async install(node: RecordedNode, file: NodeFile): Promise<void> {
@@ -62,10 +63,12 @@ export class MachineInstaller implements Installer {
 
 /** An upgrade restarts a node that runs, so it is never a side effect. */
 function expectReady({ address }: Machine, state: string): void {
-  if (state === 'ready') return;
-  throw new CommandError(
-    state === 'old'
-      ? `${address} has a release of metad without "metadctl setup"; upgrade its package`
-      : `${address} does not have the metad Debian package; install it there, or pass it with --package FILE`,
-  );
+  if (state === 'missing')
+    throw new CommandError(
+      `${address} does not have the metad Debian package; install it there, or pass it with --package FILE`,
+    );
+  if (isTooOld(state))
+    throw conflict(
+      `${address} has a release of metad older than ${OLDEST_RELEASE}; upgrade its package. If that machine is a node of a running cluster, ${UPGRADE_STEP}`,
+    );
 }
