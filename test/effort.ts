@@ -21,8 +21,7 @@ export const SHORT_PASS = {
     'test/e2e/membership/replace-under-load.test.ts',
     'test/e2e/metadctl/transcript.test.ts',
     'test/e2e/operation/operators-week.test.ts',
-    'test/e2e/upgrades/earlier-guests.test.ts',
-    'test/e2e/upgrades/earlier-releases.test.ts',
+    'test/e2e/upgrades/{guest-health,rolling-upgrade}.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
     'test/faults/slow-guests.test.ts',
     'test/faults/{guests,identity,kill-loop,mixed-releases,waits}.test.ts',
@@ -35,14 +34,8 @@ export const SHORT_PASS = {
     'test/faults/lagging-learner.test.ts',
     'test/faults/narrow-links.test.ts',
   ],
-  /** Not run, because `read-flood`, `earlier-releases` or `connection.names` is of the same kind. */
-  represented: [
-    'test/e2e/failures/write-flood.test.ts',
-    'test/e2e/learners/one-name.test.ts',
-    'test/e2e/upgrades/earlier-history.test.ts',
-    'test/e2e/upgrades/earlier-hosts.test.ts',
-    'test/e2e/upgrades/table-layout.test.ts',
-  ],
+  /** Not run, because `read-flood` or `connection.names` is of the same kind. */
+  represented: ['test/e2e/failures/write-flood.test.ts', 'test/e2e/learners/one-name.test.ts'],
 };
 
 /** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */

@@ -26,7 +26,7 @@ import { measureFirstReads } from './suites/first-reads.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureGateway } from './suites/gateway.ts';
 import { measureGatewayLearners } from './suites/gateway-learners.ts';
-import { measureGateways, measureOldGateways } from './suites/gateways.ts';
+import { measureGateways } from './suites/gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureIdleGateways } from './suites/idle-gateways.ts';
 import { measureLargeValues } from './suites/large-values.ts';
@@ -63,7 +63,6 @@ const SUITES = {
   gateways: measureGateways,
   'agent-fleet': measureAgentFleet,
   'gateway-learners': measureGatewayLearners,
-  'old-gateways': measureOldGateways,
   'idle-gateways': measureIdleGateways,
   first: measureFirstReads,
   read: measureReads,
@@ -121,7 +120,6 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   assignments  time until a gateway serves a new tenant's VM, also beside 4,000 networks; needs root
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
               the metadata port
-  old-gateways  the same with 2,000 guests, and with gateways or nodes of release 0.6.0
   agent-fleet  30,000 agents behind 300 gateways: idle, woken, and while nodes fail, compared with release ${COMPARED_RELEASE}
   gateway-learners  reads through gateways with and without three learners, each node with a tenth of a core
   idle-gateways  the CPU that 1,000 gateways with 100 NICs cost each node while nothing changes
@@ -139,7 +137,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               rate, and the latency of a boot file and of /current, compared with an idle node
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
-  apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release 0.4.0
+  apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release ${COMPARED_RELEASE}
   backup      time and memory of metadctl with a state of 1 GiB, plain and encrypted; needs age-keygen, and for a
               bucket root and SeaweedFS's weed on the PATH
   compare     a comparison of the rows of 100,000 hosts: its time, compared with a plain backup, its memory, and the
@@ -157,7 +155,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
               compared with etcd (if it is on the PATH); 15 rounds per fault, or --passes if that is more
   elections   needless elections in ten minutes of a flapping link, and in ten of busy loops, compared with
-              release 0.3.0 and etcd (if it is on the PATH)
+              release ${COMPARED_RELEASE} and etcd (if it is on the PATH)
   slow-node   one node has a slow disk, slow links or a starved process: latency at the others, compared with etcd (if it
               is on the PATH), and the time until guests leave it and the health check reports it; needs Go and cc
   slow-election  time without writes after a crash of the leader while a follower's fsync takes 3 s, compared with etcd

@@ -6,8 +6,8 @@ import { CHROMIUM } from '../console/chromium.ts';
 import { isShortPass } from '../effort.ts';
 import { whyNoSlowDisks } from '../faults/causes/slow-nodes.ts';
 import { missingGo } from '../harness/agent.ts';
-import { whyNoReleases } from '../harness/earlier-releases.ts';
 import { whyNoHypervisor } from '../harness/hypervisor.ts';
+import { whyNoPreviousRelease } from '../harness/previous-release.ts';
 import { LINUX_ONLY, LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
@@ -31,8 +31,7 @@ const TABLES = {
   ...(missingGo === null && { gateways: ['10 waiting guests', 'crash of the leader, errors', 'comparison'] }),
   ...(missingGo === null && { 'idle-gateways': ['1 idle gateways', 'from then on'] }),
   ...(missingGo === null &&
-    whyNoReleases() === null && {
-      'old-gateways': ['2 waiting guests', 'restart of all'],
+    whyNoPreviousRelease() === null && {
       'agent-fleet': ['30 agents', 'idle, cores', 'rolling restart, errors', 'comparison'],
       'gateway-learners': ['reads through gateways'],
       'boot-storm': ['10 boots', 'plain port', 'gateways'],
@@ -48,7 +47,9 @@ const TABLES = {
   merge: ["the node's CPU"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],
-  ...(whyNoReleases() === null && { release: ['peak RSS', 'CPU of a cached read', 'time of a backup'] }),
+  ...(whyNoPreviousRelease() === null && {
+    release: ['peak RSS', 'CPU of a cached read', 'time of a backup'],
+  }),
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   elections: ['elections', 'a flapping link', 'busy loops'],
@@ -63,7 +64,7 @@ const TABLES = {
     sites: ['snapshot-300ms, metad', "the voters' writes", 'first boot, OpenStack', 'after SIGKILL'],
   }),
   'slow-links': ['a large write', 'at-leader', 'at-follower'],
-  ...(whyNoReleases() === null && {
+  ...(whyNoPreviousRelease() === null && {
     'release-cluster': ['one client', 'large values', 'crash failover', 'start after a kill'],
   }),
   waits: [

@@ -9,7 +9,7 @@ const READY_LIMIT_MS = 120_000;
 
 /**
  * Starts three durable nodes with default settings, and waits until all are ready. `options` are those of
- * startServer, `logLevel`, the `script` of an earlier release, further `flags` of the first start, and `advertise`,
+ * startServer, `logLevel`, the `script` of the previous release, further `flags` of the first start, and `advertise`,
  * which maps a cluster port to the port that peers connect to. `wrapper` maps a cluster port to the node's `prefix`.
  */
 export async function startCluster(dir, options) {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { API, type Checker, type Symbol as Export, SymbolFlags, TypeFlags } from 'typescript/unstable/sync';
-import type { Surface } from './release.ts';
+import type { DocumentedNames } from './names.ts';
 
 interface Manifest {
   readonly name: string;
@@ -10,7 +10,7 @@ interface Manifest {
 }
 
 /** Lists the exports of a checkout. `node` imports the values, and the compiler finds the types. */
-export function readExports(checkout: string, node: string): Surface['exports'] {
+export function readExports(checkout: string, node: string): DocumentedNames['exports'] {
   const entries = publicEntries(checkout);
   const api = new API({ cwd: checkout });
   try {

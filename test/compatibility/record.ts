@@ -4,11 +4,13 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { NodeSet } from '../harness/node-set.ts';
 import { readExports } from './exports.ts';
-import { RELEASES_FOLDER, ROOT, readReleases, type StoredState, type Surface } from './release.ts';
+import { type DocumentedNames, keepDocumented, NAMES_FILE, readDocumentedNames } from './names.ts';
+import { RELEASES_FOLDER, ROOT, type StoredState } from './release.ts';
 import { AS_ADMIN, QUESTIONS, readAnswer, TOKEN_FLAGS, writeOnce, writeSample } from './sample-state.ts';
 import { findServed, readMetrics, readParameters, UNDESCRIBED_ROUTES } from './served.ts';
 
-const USAGE = `Runs a release, and records what it offers and stores in test/compatibility/releases/VERSION.
+const USAGE = `Runs a release, saves its stored data in test/compatibility/releases/VERSION, and replaces the list of documented
+names in test/compatibility/releases/documented-names.json.
 
   --checkout PATH   A built checkout of the release (default: this one)
   --node PATH       The Node.js that runs it (default: this one)`;
@@ -34,7 +36,7 @@ function flagsIn(help: string): string[] {
   return (help.match(/(?<=^ {2})-[\w-]+(, -[\w-]+)?/gm) ?? []).flatMap((names) => names.split(', '));
 }
 
-function readCommands(words: readonly string[] = []): Surface['commands'] {
+function readCommands(words: readonly string[] = []): DocumentedNames['commands'] {
   const help = run('metadctl', ...words, '--help');
   const variables = help.match(/(?<=env:\s+)METADCTL_\w+/g) ?? [];
   const own = { [['metadctl', ...words].join(' ')]: [...flagsIn(help), ...variables].join(' ') };
@@ -49,12 +51,7 @@ async function startRelease(nodes: NodeSet): Promise<void> {
   const script = join(nodes.scratch('release'), 'metad.sh');
   writeFileSync(script, 'exec "$RELEASE_NODE" "$RELEASE_METAD" "$@"\n');
   nodes.install(1, script);
-  // 0.1.0 refuses to start with a variable that it does not know.
-  nodes.setEnvironment(1, {
-    RELEASE_NODE: values.node,
-    RELEASE_METAD: scriptOf('metad'),
-    METAD_DRAIN_TIME: undefined,
-  });
+  nodes.setEnvironment(1, { RELEASE_NODE: values.node, RELEASE_METAD: scriptOf('metad') });
   await nodes.form(1, ...TOKEN_FLAGS);
 }
 
@@ -77,15 +74,16 @@ async function recordState(nodes: NodeSet, folder: string): Promise<StoredState>
   return { version, token, answers: Object.fromEntries(answers) };
 }
 
-async function recordSurface(nodes: NodeSet): Promise<Surface> {
+async function recordNames(nodes: NodeSet, release: string): Promise<DocumentedNames> {
   await startRelease(nodes);
   const node = nodes.node(1);
   await writeSample(node);
   const flags = flagsIn(run('metad', '--help'));
   const settings = flags.filter((flag) => /^--(?!(help|version|check)$)/.test(flag));
   const parameters = await readParameters(node);
-  const known = readReleases().flatMap(({ surface }) => surface.routes);
+  const known = readDocumentedNames().routes;
   return {
+    release,
     flags,
     variables: settings.map((flag) => `METAD_${flag.slice(2).toUpperCase()}`),
     commands: readCommands(),
@@ -94,22 +92,24 @@ async function recordSurface(nodes: NodeSet): Promise<Surface> {
     ]),
     parameters,
     metrics: await readMetrics(node),
-    exports: readExports(checkout, values.node),
+    exports: keepDocumented(readExports(checkout, values.node), checkout),
   };
 }
 
 async function record(): Promise<void> {
-  const folder = join(RELEASES_FOLDER, run('metad', '--version').replace('metad ', '').trim());
+  const release = run('metad', '--version').replace('metad ', '').trim();
+  const folder = join(RELEASES_FOLDER, release);
   if (existsSync(folder))
     throw new Error(`${folder} exists; delete it only if that version was never published`);
   const nodes = new NodeSet();
   try {
     const files = nodes.scratch('files');
-    const documents = { state: await recordState(nodes, files), surface: await recordSurface(nodes) };
+    const state = await recordState(nodes, files);
+    const names = await recordNames(nodes, release);
     mkdirSync(folder);
     execFileSync('tar', ['-czf', join(folder, 'data.tar.gz'), '-C', files, 'backup', 'data']);
-    for (const [name, document] of Object.entries(documents))
-      writeFileSync(join(folder, `${name}.json`), `${JSON.stringify(document, null, 2)}\n`);
+    writeFileSync(join(folder, 'state.json'), `${JSON.stringify(state, null, 2)}\n`);
+    writeFileSync(NAMES_FILE, `${JSON.stringify(names, null, 2)}\n`);
     console.log(`recorded ${folder}`);
   } finally {
     await nodes.close();

@@ -1,26 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Answers } from './sample-state.ts';
 
 export const ROOT = join(import.meta.dirname, '../..');
 export const RELEASES_FOLDER = join(import.meta.dirname, 'releases');
-
-/** The names that a release offered. */
-export interface Surface {
-  /** Of `metad`. */
-  readonly flags: readonly string[];
-  readonly variables: readonly string[];
-  /** The flags and variables of each `metadctl` command, separated by spaces. */
-  readonly commands: Readonly<Record<string, string>>;
-  /** `PORT METHOD PATH` */
-  readonly routes: readonly string[];
-  /** The parameters of each route, separated by spaces. */
-  readonly parameters: Readonly<Record<string, string>>;
-  /** `NAME TYPE`, or `NAME{LABEL}` */
-  readonly metrics: readonly string[];
-  /** For each `ENTRY NAME`: its kinds, `value` and `type`, and each `.member`, separated by spaces. */
-  readonly exports: Readonly<Record<string, string>>;
-}
 
 /** Describes the data directory and the backup in `data.tar.gz`. */
 export interface StoredState {
@@ -30,11 +14,22 @@ export interface StoredState {
   readonly answers: Answers;
 }
 
-export function readReleases(): { name: string; archive: string; surface: Surface; state: StoredState }[] {
-  const names = readdirSync(RELEASES_FOLDER).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+export function readReleases(): { name: string; archive: string; state: StoredState }[] {
+  const folders = readdirSync(RELEASES_FOLDER, { withFileTypes: true }).filter((one) => one.isDirectory());
+  const names = folders.map(({ name }) => name).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return names.map((name) => {
     const file = (base: string) => join(RELEASES_FOLDER, name, base);
-    const read = (base: string) => JSON.parse(readFileSync(file(base), 'utf8'));
-    return { name, archive: file('data.tar.gz'), surface: read('surface.json'), state: read('state.json') };
+    return {
+      name,
+      archive: file('data.tar.gz'),
+      state: JSON.parse(readFileSync(file('state.json'), 'utf8')),
+    };
   });
+}
+
+/** Extracts the archive `releases/RELEASE/NAME.tar.gz` into a folder, and returns that folder. */
+export function extract(release: string, name: string, folder: string): string {
+  const archive = join(RELEASES_FOLDER, release, `${name}.tar.gz`);
+  execFileSync('tar', ['--no-same-owner', '-xzf', archive, '-C', folder]);
+  return folder;
 }

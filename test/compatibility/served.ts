@@ -1,6 +1,6 @@
 import { json, send } from '../harness/http.ts';
 import type { Node } from '../harness/node-set.ts';
-import type { Surface } from './release.ts';
+import type { DocumentedNames } from './names.ts';
 import { AS_ADMIN, CLIENT } from './sample-state.ts';
 
 interface OpenApi {
@@ -17,7 +17,7 @@ export const UNDESCRIBED_ROUTES = [
 ];
 
 /** The routes in the OpenAPI documents of a node, with their parameters. Empty if it has no such documents. */
-export async function readParameters({ ports }: Node): Promise<Surface['parameters']> {
+export async function readParameters({ ports }: Node): Promise<DocumentedNames['parameters']> {
   const found: Record<string, string> = {};
   for (const port of ['manage', 'cluster'] as const) {
     const reply = await send({ port: ports[port], path: '/openapi.json', headers: AS_ADMIN });

@@ -2,16 +2,24 @@ import { execFileSync } from 'node:child_process';
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { verifyBackup } from '@metad/kv-store';
-import { COMPARISON_LEVEL } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { send, versionOf } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import type { Node } from '../harness/node-set.ts';
 import { readReleases } from './release.ts';
-import { manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
+import { type Answers, manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
 
 const HISTORY = 'manage /v1/history';
+/** The feature level that introduced consistency checks. */
+const COMPARISON_LEVEL = 6;
+
+/** Up to 0.10.0, the list of networks had `holdUnregistered` only on request, so the recorded responses omit it. */
+function withHold(answer: Answers[string]): Answers[string] {
+  const { networks } = answer.body as { networks: { name: string }[] };
+  const completed = networks.map((one) => (one.name === 'held' ? { ...one, holdUnregistered: true } : one));
+  return { ...answer, body: { ...Object(answer.body), networks: completed } };
+}
 
 describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
   const cluster = useCluster();
@@ -23,8 +31,10 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
   });
 
   async function expectContent(node: Node): Promise<void> {
-    for (const [question, answer] of Object.entries(content))
-      expect(await readAnswer(node, question), question).toEqual(answer);
+    for (const [question, answer] of Object.entries(content)) {
+      const isNetworkList = question === 'manage /v1/networks' && answer.status === 200;
+      expect(await readAnswer(node, question), question).toEqual(isNetworkList ? withHold(answer) : answer);
+    }
   }
 
   async function acceptsCredential({ ports }: Node): Promise<boolean> {

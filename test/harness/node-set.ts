@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KeyPair, learnerIdOf } from '../../packages/cluster-api/src/server/invitations/key-pair.ts';
 import { send } from './http.ts';
-import { releasePorts, reservePorts } from './ports.ts';
+import { releasePorts, reservePorts, reserveRecordedPort } from './ports.ts';
 import { type Exit, METAD, ScriptProcess } from './script-process.ts';
 import { waitUntil } from './wait-until.ts';
 
@@ -49,7 +49,19 @@ export class NodeSet {
 
   /** Reserves ports and a data directory for a node. Does not start it. */
   async add(id: number, ...flags: string[]): Promise<Node> {
-    const [metadata = 0, manage = 0, cluster = 0] = await this.ports(3);
+    const [cluster = 0] = await this.ports(1);
+    return this.#add(id, cluster, flags);
+  }
+
+  /** Like `add`, for a node whose cluster port is part of a recorded membership. */
+  async addRecorded(id: number, clusterPort: number): Promise<Node> {
+    await reserveRecordedPort(clusterPort);
+    this.#ports.push(clusterPort);
+    return this.#add(id, clusterPort, []);
+  }
+
+  async #add(id: number, cluster: number, flags: readonly string[]): Promise<Node> {
+    const [metadata = 0, manage = 0] = await this.ports(2);
     const node = {
       id,
       ports: { metadata, manage, cluster },

@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
+import { waitUntil } from './wait-until.ts';
 
 // Below the kernel's range for outgoing connections, and different from all default ports of metad. A port
 // that is free now must still be free when the node opens it.
@@ -32,6 +33,16 @@ export async function reserveRow(length: number): Promise<number[]> {
     if (row !== null) return row;
   }
   throw new Error(`no ${length} free ports in a row between ${FIRST} and ${LAST}`);
+}
+
+/**
+ * Reserves a port that is part of recorded data, and waits while the tests of another checkout hold it. The port must be
+ * below the range of `reservePorts`, so that no other test uses it.
+ */
+export async function reserveRecordedPort(port: number): Promise<void> {
+  if (port >= FIRST) throw new Error(`a recorded port must be below ${FIRST}`);
+  mkdirSync(REGISTER, { recursive: true });
+  await waitUntil(() => tryRow(port, 1), `port ${port} to be free`);
 }
 
 async function tryRow(first: number, length: number): Promise<number[] | null> {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CLIENT_PAUSE_MS } from '../effort.ts';
-import type { Cluster } from './cluster.ts';
 import { send } from './http.ts';
+import type { NodeSet } from './node-set.ts';
 
 /** The result of one write. No other client writes the same key. */
 export interface Write {
@@ -16,12 +16,12 @@ const WRITE_TIMEOUT_MS = 20_000;
 /** Clients that write continuously to all nodes in turn, through the KV API and the manage API. */
 export class WriteStream {
   readonly writes: Write[] = [];
-  readonly #cluster: Cluster;
+  readonly #cluster: NodeSet;
   readonly #name: string;
   readonly #clients: Promise<void>[];
   #stopped = false;
 
-  constructor(cluster: Cluster, name: string, clients = 6) {
+  constructor(cluster: NodeSet, name: string, clients = 6) {
     this.#cluster = cluster;
     this.#name = name;
     this.#clients = Array.from({ length: clients }, (_, number) => this.#run(number));

@@ -16,7 +16,7 @@ interface Process {
 
 const STARTERS = {
   metad: (dir: string) => FleetNode.start(dir),
-  [COMPARED_RELEASE]: (dir: string) => FleetNode.startRelease(dir, COMPARED_RELEASE),
+  [COMPARED_RELEASE]: (dir: string) => FleetNode.startPrevious(dir),
   original: startEmptyOriginal,
   etcd: startSingleEtcd,
   floor: async () => {

@@ -49,7 +49,7 @@ export type Product = (
 type MetadProcess = { id: number; manage: number; metadata: number; cluster: number; child: ChildProcess };
 type EtcdProcess = { name: string; client: number; peer: number; child: ChildProcess };
 
-/** `script` starts an earlier release instead of this one. */
+/** `script` starts the previous release instead of this one. */
 export const metadOf =
   (script?: string): Product =>
   async (dir, advertise, options) => {

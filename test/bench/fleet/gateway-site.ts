@@ -1,7 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
-import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
 import {
   addGateways,
   buildFleet,
@@ -9,6 +8,7 @@ import {
   GuestFleet,
   registerGuests,
 } from '../../harness/guest-fleet.ts';
+import { buildPreviousRelease } from '../../harness/previous-release.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startCluster, startNode, untilReady } from '../cluster.mjs';
@@ -33,8 +33,8 @@ export interface SiteOptions {
   readonly guests: number;
   /** Default: one for each 100 guests. Without any, the guests use the metadata ports. */
   readonly gateways?: number | undefined;
-  readonly gatewayRelease?: Release | undefined;
-  readonly nodeRelease?: Release | undefined;
+  /** Whether the nodes and the gateways run the previous release. */
+  readonly isPrevious?: boolean;
   /** Lowers the nodes' priority. Real gateways and guests don't wait for the processors of the nodes. */
   readonly niceness?: number;
 }
@@ -52,16 +52,16 @@ export interface Site extends Pick<Cluster, 'nodes' | 'leader'>, AsyncDisposable
 }
 
 export async function startSite(dir: string, options: SiteOptions): Promise<Site> {
-  const { guests, gateways = Math.ceil(guests / GUESTS_PER_GATEWAY), gatewayRelease, nodeRelease } = options;
+  const { guests, gateways = Math.ceil(guests / GUESTS_PER_GATEWAY), isPrevious } = options;
   mkdirSync(dir, { recursive: true });
   const { flags, ca } = await writeManageCertificate(dir);
-  const [program, script] = [
-    await (gatewayRelease ? buildPreviousFleet() : buildFleet()),
-    nodeRelease && buildRelease(nodeRelease),
-  ];
+  const program = await (isPrevious ? buildPreviousFleet() : buildFleet());
+  const script = isPrevious ? buildPreviousRelease().metad : undefined;
   const cluster = (await startCluster(dir, { flags, script, collects: true })) as unknown as Cluster;
   const { nodes, leader } = cluster;
-  await until(async () => /^metad_feature_level [6-9]/m.test(await metricsOf(nodes[0])), { what: 'level 6' });
+  await until(async () => /^metad_feature_level (9|\d\d)/m.test(await metricsOf(nodes[0])), {
+    what: 'level 9',
+  });
   await registerGuests(nodes[0].manage, guests);
   const keys = await addGateways(nodes[0].manage, gateways);
   const admit = async (node: Node): Promise<void> => {

@@ -12,8 +12,8 @@ import {
   SHARED_VALUES,
   send,
 } from '../../../examples/learner-capacity/fleet.ts';
-import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
 import { reservePorts } from '../../harness/ports.ts';
+import { buildPreviousRelease, PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startNode, statusOf, untilReady } from '../cluster.mjs';
 import { etcdVersion } from '../etcd.mjs';
@@ -60,9 +60,10 @@ export class FleetNode implements Server {
     return node;
   }
 
-  static async startRelease(dir: string, release: Release): Promise<FleetNode> {
+  static async startPrevious(dir: string): Promise<FleetNode> {
+    const release = PREVIOUS_RELEASE.version;
     const node = new FleetNode(1, join(dir, release), await reservePorts(3));
-    [node.name, node.options] = [`metad ${release}`, { script: buildRelease(release) }];
+    [node.name, node.options] = [`metad ${release}`, { script: buildPreviousRelease().metad }];
     await node.#start();
     return node;
   }

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Release } from '../../harness/earlier-releases.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { GUESTS_PER_GATEWAY, type Site, startSite } from '../fleet/gateway-site.ts';
 import { type Figures, printFigures, WaitingFleet } from '../fleet/waiting-fleet.ts';
@@ -25,7 +24,7 @@ const ROWS = {
 export async function measureAgentFleet(options: SuiteOptions): Promise<void> {
   const guests = 3 * Math.ceil(THIRD_OF_GUESTS * options.scale);
   const own = await measure(options, guests);
-  const earlier = await measure(options, guests, COMPARED_RELEASE);
+  const earlier = await measure(options, guests, { isPrevious: true });
   printFigures(`${guests} agents`, new Map(Object.entries({ metad: own, [COMPARED_RELEASE]: earlier })));
   const ratio = (of = 0, to = 0): number => (to === 0 ? 0 : of / to);
   printRatios([
@@ -40,10 +39,10 @@ export async function measureAgentFleet(options: SuiteOptions): Promise<void> {
 async function measure(
   { dir, passes, scale }: SuiteOptions,
   guests: number,
-  release?: Release,
+  { isPrevious = false } = {},
 ): Promise<Figures> {
-  const options = { guests, nodeRelease: release, gatewayRelease: release, niceness: 5 };
-  await using site = await startSite(join(dir, release ?? 'own'), options);
+  const options = { guests, isPrevious, niceness: 5 };
+  await using site = await startSite(join(dir, isPrevious ? 'previous' : 'own'), options);
   // Without the garbage of the registrations.
   await site.restart();
   const smallWake = await wakeThird(site, guests, passes);

@@ -2,14 +2,14 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { buildMetadctl, buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { median } from '../cells.mjs';
 import { cpuSeconds } from '../processes.mjs';
 import { digits, printRatios, printTable } from '../report.mjs';
+import { COMPARED_RELEASE } from './last-release.ts';
 import { addressOf, type Fleet, type measureOperator, nameOf, startFleet } from './operator.ts';
 
-const COMPARED_RELEASE = '0.4.0';
 const SIZES = [10_000, 100_000] as const;
 const COLUMNS = ['zone', 'role', 'rack', 'owner', 'image'];
 /** What each run must print. */
@@ -21,7 +21,7 @@ const REPORT_USAGE = `data:text/javascript,${encodeURIComponent(
 
 interface Build {
   readonly name: string;
-  /** Starts the node of an earlier release. */
+  /** Starts the node of the previous release. */
   readonly script?: string;
   readonly metadctl: readonly [program: string, script: string];
 }
@@ -33,7 +33,7 @@ interface Costs {
   readonly memoryMib: number;
 }
 
-/** Applies a table of new hosts to an empty single node, and then the same table again. Compares with an earlier release. */
+/** Applies a table of new hosts to an empty single node, and then the same table again. Compares with the previous release. */
 export async function measureApply({
   dir,
   passes,
@@ -78,12 +78,12 @@ export async function measureApply({
 
 function findBuilds(): Build[] {
   const own: Build = { name: 'this build', metadctl: [process.execPath, METADCTL] };
-  const obstacle = whyNoReleases();
+  const obstacle = whyNoPreviousRelease();
   if (obstacle !== null) {
     console.log(`No comparison with ${COMPARED_RELEASE}: ${obstacle}.`);
     return [own];
   }
-  const [script, metadctl] = [buildRelease(COMPARED_RELEASE), buildMetadctl(COMPARED_RELEASE)];
+  const { metad: script, metadctl } = buildPreviousRelease();
   return [own, { name: COMPARED_RELEASE, script, metadctl: ['sh', metadctl] }];
 }
 

@@ -6,7 +6,6 @@ import { digits, printTable } from '../report.mjs';
 import { COMPARED_RELEASE } from './last-release.ts';
 
 const GUESTS = 10_000;
-const EARLIER = { nodeRelease: COMPARED_RELEASE, gatewayRelease: COMPARED_RELEASE } as const;
 
 /** Boots the guests of two clusters at the same time, because a machine's speed varies by more than two releases differ. */
 export async function measureBootStorm({ dir, passes, scale }: SuiteOptions): Promise<void> {
@@ -24,7 +23,7 @@ export async function measureBootStorm({ dir, passes, scale }: SuiteOptions): Pr
     await using earlier = await startSite(join(dir, `earlier-${rows.length}`), {
       guests,
       gateways,
-      ...EARLIER,
+      isPrevious: true,
     });
     using earlierFleet = await earlier.openFleet();
     for (let pass = 1; pass <= passes; pass += 1) {

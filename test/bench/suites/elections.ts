@@ -1,7 +1,11 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
+import {
+  buildPreviousRelease,
+  PREVIOUS_RELEASE,
+  whyNoPreviousRelease,
+} from '../../harness/previous-release.ts';
 import { etcdVersion } from '../etcd.mjs';
 import { killNodes } from '../failover/faults.ts';
 import { Load } from '../failover/load.ts';
@@ -11,7 +15,6 @@ import type { SuiteOptions } from '../fleet/comparison.ts';
 import { end, start } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
 
-const LAST_RELEASE = '0.3.0';
 const DURATION_MS = 600_000;
 const MAX_FLAP_MS = 2500;
 const LOOPS_PER_CORE = 20;
@@ -53,7 +56,9 @@ export async function measureElections({ dir, scale }: SuiteOptions): Promise<vo
   const durationMs = DURATION_MS * scale;
   const products = {
     metad,
-    ...(whyNoReleases() === null && { [LAST_RELEASE]: metadOf(buildRelease(LAST_RELEASE)) }),
+    ...(whyNoPreviousRelease() === null && {
+      [PREVIOUS_RELEASE.version]: metadOf(buildPreviousRelease().metad),
+    }),
     ...(etcdVersion() !== null && { etcd }),
   };
   console.log(`New terms in ${digits(durationMs / 1000, 0)} s, under writes. All products run at once.\n`);

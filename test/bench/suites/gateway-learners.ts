@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { cgroupShares } from '../../../examples/learner-capacity/cpu-budget.mjs';
-import type { Release } from '../../harness/earlier-releases.ts';
 import { median } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { startSite } from '../fleet/gateway-site.ts';
@@ -18,7 +17,7 @@ export async function measureGatewayLearners(options: SuiteOptions): Promise<voi
     return console.log('reads through gateways: not measured, because no cgroup can be made');
   try {
     const own = await measure(options, budget.adopt);
-    const earlier = await measure(options, budget.adopt, COMPARED_RELEASE);
+    const earlier = await measure(options, budget.adopt, { isPrevious: true });
     printFigures(
       'reads through gateways',
       new Map(Object.entries({ metad: own, [COMPARED_RELEASE]: earlier })),
@@ -32,12 +31,12 @@ export async function measureGatewayLearners(options: SuiteOptions): Promise<voi
 async function measure(
   { dir, seconds, passes, scale }: SuiteOptions,
   limit: (group: number, pid?: number) => void,
-  release?: Release,
+  { isPrevious = false } = {},
 ): Promise<Figures> {
   const [guests = 0, gateways] = [GUESTS, GATEWAYS].map((count) => Math.ceil(count * scale));
-  const options = { guests, gateways, nodeRelease: release, gatewayRelease: release };
-  await using small = await startSite(join(dir, `small-${release ?? 'own'}`), options);
-  await using large = await startSite(join(dir, `large-${release ?? 'own'}`), options);
+  const options = { guests, gateways, isPrevious };
+  await using small = await startSite(join(dir, `small-${isPrevious ? 'previous' : 'own'}`), options);
+  await using large = await startSite(join(dir, `large-${isPrevious ? 'previous' : 'own'}`), options);
   for (let i = 0; i < 3; i += 1) await large.addLearner();
   using ofSmall = await small.openFleet();
   using ofLarge = await large.openFleet();

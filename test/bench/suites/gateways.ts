@@ -30,15 +30,6 @@ export async function measureGateways(options: SuiteOptions): Promise<void> {
   );
 }
 
-/** The same with gateways of 0.6.0. With twice as many guests, they may never recover from a restart of all nodes. */
-export async function measureOldGateways(options: SuiteOptions): Promise<void> {
-  await compare(options, GUESTS / 5, {
-    'all of 0.6.0': { gatewayRelease: '0.6.0', nodeRelease: '0.6.0' },
-    'nodes of 0.6.0': { nodeRelease: '0.6.0' },
-    'gateways of 0.6.0': { gatewayRelease: '0.6.0' },
-  });
-}
-
 async function compare(
   { dir, passes, scale }: SuiteOptions,
   count: number,
@@ -65,9 +56,9 @@ async function measure(dir: string, variant: SiteOptions, passes: number): Promi
   figures.set(ROWS.boot, await boot()).set('all boot, s', (performance.now() - began) / 1000);
   while (reboots.length < passes) reboots.push(await boot());
   figures.set(ROWS.reboot, median(reboots));
-  const before = variant.nodeRelease ? null : await residentBytes(site);
+  const before = await residentBytes(site);
   figures.set(ROWS.open, (await site.cpuOf(() => fleet.wait().then(() => waiting.untilWaiting()))) / guests);
-  if (before !== null) figures.set(ROWS.memory, ((await residentBytes(site)) - before) / 1024 / guests);
+  figures.set(ROWS.memory, ((await residentBytes(site)) - before) / 1024 / guests);
   const { seconds, cpuMs } = await waiting.measureWakes(passes);
   figures.set('one write wakes all, s', seconds).set(ROWS.wakeCpu, cpuMs);
   await waiting.crash('a follower');

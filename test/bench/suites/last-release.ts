@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { send } from '../../../examples/learner-capacity/fleet.ts';
-import { whyNoReleases } from '../../harness/earlier-releases.ts';
+import { PREVIOUS_RELEASE, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { median, until } from '../cells.mjs';
 import {
   ask,
@@ -18,7 +18,7 @@ import type { FleetResult } from '../programs/fleet-load.ts';
 import { digits, printTable } from '../report.mjs';
 import { timeOf } from './operator.ts';
 
-export const COMPARED_RELEASE = '0.9.0';
+export const COMPARED_RELEASE = PREVIOUS_RELEASE.version;
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
 const WAKES_PER_PASS = 5;
@@ -45,12 +45,12 @@ interface Measured {
  * second node of that release shows the noise.
  */
 export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
-  const obstacle = whyNoReleases();
+  const obstacle = whyNoPreviousRelease();
   if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
   const nodes = [
     await FleetNode.start(dir),
-    await FleetNode.startRelease(dir, COMPARED_RELEASE),
-    await FleetNode.startRelease(join(dir, 'again'), COMPARED_RELEASE),
+    await FleetNode.startPrevious(dir),
+    await FleetNode.startPrevious(join(dir, 'again')),
   ];
   const all = nodes.map(
     (node): Measured => ({

@@ -174,7 +174,7 @@ async function measureGuest(fleet: Fleet): Promise<void> {
   );
 }
 
-/** `script` starts the node of an earlier release. */
+/** `script` starts the node of the previous release. */
 export async function startFleet(dir: string, hosts: number, script?: string): Promise<Fleet> {
   const [metadata = 0, manage, cluster = 0] = await reservePorts(3);
   const node = {

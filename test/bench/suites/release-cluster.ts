@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { until } from '../cells.mjs';
 import { statusOf } from '../cluster.mjs';
 import { CRASH, killNodes } from '../failover/faults.ts';
@@ -58,7 +58,7 @@ const CASES: Record<string, Measure> = {
   'start after a kill, ms': startMs('SIGKILL'),
 };
 
-/** Compares three healthy nodes with an earlier release. A second cluster of that release shows the noise. */
+/** Compares three healthy nodes with the previous release. A second cluster of that release shows the noise. */
 export async function measureReleaseCluster({
   dir,
   seconds,
@@ -67,9 +67,9 @@ export async function measureReleaseCluster({
   only,
 }: SuiteOptions): Promise<void> {
   const cases = selected(CASES, only);
-  const obstacle = whyNoReleases();
+  const obstacle = whyNoPreviousRelease();
   if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
-  const released = metadOf(buildRelease(COMPARED_RELEASE));
+  const released = metadOf(buildPreviousRelease().metad);
   const builds = [metad, released, released].map((start) => ({
     start,
     results: cases.map((): number[] => []),

@@ -2,8 +2,8 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
@@ -16,10 +16,10 @@ const untilPreferredLeads = () =>
   waitUntil(async () => (await cluster.leader()) === 2, 'the preferred voter to lead', 120_000);
 
 test('a priority takes effect after a rolling upgrade, and after a restore', {
-  ...skipFor(whyNoReleases()),
+  ...skipFor(whyNoPreviousRelease()),
   timeout: 600_000,
 }, async () => {
-  for (const id of IDS) cluster.install(id, buildRelease('0.8.0'));
+  for (const id of IDS) cluster.install(id, buildPreviousRelease().metad);
   await cluster.form(3);
   for (const id of [2, 1, 3]) {
     await cluster.stop(id);

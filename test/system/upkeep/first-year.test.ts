@@ -2,4 +2,4 @@ import { describe } from 'vitest';
 import { WITH_SEAWEED } from '../seaweed.ts';
 import { tellFirstYear } from './first-year.ts';
 
-describe('the first year, from 0.6.0', WITH_SEAWEED, () => tellFirstYear('0.6.0'));
+describe('the first year, with an assigned learner', WITH_SEAWEED, () => tellFirstYear('assignment'));

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { RELEASE, ROOT } from '../shell.ts';
 import { HYPERVISOR, RECOVER, RUNNING, useServers } from './servers.ts';
 
@@ -8,26 +9,24 @@ const LEARNER = '10.0.0.6';
 const FIRST = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', LEARNER];
 const LAST = ['10.0.0.41', '10.0.0.42', '10.0.0.43'];
 
-/** One story with each `cluster` command of the guide, for a cluster that an earlier release has made. */
-export function tellFirstYear(release: '0.6.0' | '0.7.0'): void {
+/**
+ * One story with each `cluster` command of the guide, for a cluster that the previous release has installed. `learnerIn`
+ * is where the gateway's preferred learner is configured.
+ */
+export function tellFirstYear(learnerIn: 'assignment' | 'file'): void {
   const servers = useServers([...FIRST, ...LAST]);
   const { operate, on, commandsOf, follow, installGateway, takePackages, untilSeen, failures, expectServed } =
     servers;
 
-  test(`install ${release}`, () => servers.install(release));
+  test('install the previous release', () => servers.install());
 
   test('Upgrade', async () => {
     await takePackages(RELEASE);
-    // Release 0.6.0 has not recorded the user.
-    const commands = commandsOf(RUNNING, '## Upgrade').trim();
-    const isFirst = release === '0.6.0';
-    if (isFirst) await expect(operate(commands)).rejects.toThrow(/ssh root@10\.0\.0\.1.*--ssh USER/s);
-    const output = await operate(isFirst ? `${commands} --ssh ann` : commands);
-    console.log(output);
+    const output = await follow(RUNNING, '## Upgrade');
     expect(output).toMatch(/install metad-gateway \S+ there: hv1\n/);
-    expect(output.includes('last only a year')).toBe(isFirst);
+    expect(output).not.toContain('last only a year');
     expect(output).not.toContain('repair');
-    expect(await operate('metadctl status')).not.toContain(release);
+    expect(await operate('metadctl status')).not.toContain(` ${PREVIOUS_RELEASE.version} `);
     await expectServed();
     await installGateway();
     await expectServed();
@@ -48,8 +47,7 @@ export function tellFirstYear(release: '0.6.0' | '0.7.0'): void {
     await follow(RUNNING, '## Add a learner');
     await expectServed();
     expect(await on(HYPERVISOR, 'metad-gateway status')).toMatch(/10\.0\.0\.6:9611 is current/);
-    if (release === '0.7.0') return;
-    // This story goes on with the learner in the gateway's own file.
+    if (learnerIn === 'assignment') return;
     await operate(`metadctl gateway assign hv1 --prefer none --wait
       metadctl cluster add-learner ${LEARNER} --for ${HYPERVISOR}`);
     expect(await on(HYPERVISOR, 'grep -A1 ^prefer: /etc/metad-gateway/gateway.yaml')).toContain(LEARNER);

@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { RELAY_URL } from '../relay.ts';
 import { READER, WITH_SEAWEED } from '../seaweed.ts';
 import { RELEASE, ROOT } from '../shell.ts';
 import { HYPERVISOR, OPERATOR, RECOVER, RUNNING, useServers } from './servers.ts';
 
-// This release's metadctl looks after nodes of release 0.7.0, while things go wrong.
+// This release's metadctl looks after nodes of the previous release, while things go wrong.
 
 const OLD = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const MOVED = ['10.0.0.31', '10.0.0.32', '10.0.0.33'];
@@ -35,7 +36,7 @@ describe('mishaps', WITH_SEAWEED, () => {
   };
 
   test('install', async () => {
-    await servers.install('0.7.0');
+    await servers.install();
     await operate('mkdir old; mv *.deb old');
     await servers.takePackages(RELEASE);
     await operate('apt install -y ./metad_*_amd64.deb');
@@ -124,8 +125,9 @@ describe('mishaps', WITH_SEAWEED, () => {
       timeout 60 ${upgrade} ${COPY} || echo "exit code $?"
       ssh ann@10.0.0.2 sudo touch /run/go; wait $!`);
     expect(output).toMatch(/another metadctl cluster command is working.*exit code 4/s);
-    expect((await operate('metadctl status')).match(/ 0\.7\.0 /g)).toHaveLength(2);
-    expect((await follow(RUNNING, '## Roll back an upgrade')).match(/:21001 .* 0\.7\.0 /g)).toHaveLength(3);
+    const previous = new RegExp(`:21001 .* ${PREVIOUS_RELEASE.version} `, 'g');
+    expect((await operate('metadctl status')).match(previous)).toHaveLength(2);
+    expect((await follow(RUNNING, '## Roll back an upgrade')).match(previous)).toHaveLength(3);
     await expectServed();
   });
 

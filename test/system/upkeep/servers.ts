@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { RELEASES, type Release } from '../../harness/earlier-releases.ts';
+import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { stepsIn } from '../../manual/markdown.ts';
 import { APT_INSTALL, CACHE } from '../debian.ts';
 import { Machines } from '../machines.ts';
@@ -29,14 +29,14 @@ const GUEST = `
     on vm curl -sSf --max-time 20 -w '\\n' 169.254.169.254/self/node/secret || echo "failed at $(date +%T)"
   done >> /root/seen 2>&1 < /dev/null &`;
 
-/** Returns their folder. */
-export async function buildOldPackages(release: Release): Promise<string> {
-  const folder = `${CACHE}/release-${release}`;
+/** Returns the folder with the packages. */
+async function buildPreviousPackages(): Promise<string> {
+  const folder = `${CACHE}/release-${PREVIOUS_RELEASE.version}`;
   const PATH = process.env.PATH?.split(':').filter((entry) => !entry.includes('node_modules'));
   await sh(`
     [ ! -d ${folder} ] || exit 0
     work=$(mktemp -d); trap 'rm -rf $work' EXIT
-    git clone -q ${ROOT} $work; cd $work; git checkout -q ${RELEASES[release].commit}
+    git clone -q ${ROOT} $work; cd $work; git checkout -q ${PREVIOUS_RELEASE.commit}
     PATH=${PATH?.join(':')} npm run release -- x64
     mkdir -p ${CACHE}; mv dist/release ${folder}`);
   return folder;
@@ -100,9 +100,9 @@ export function useServers(addresses: readonly string[]) {
 
   afterAll(() => console.log(`the guest has read ${seen().length} times`));
 
-  /** Makes three voters, a gateway and its guest. */
-  async function install(release: Release): Promise<void> {
-    await takePackages(await buildOldPackages(release));
+  /** Installs three voters and a gateway of the previous release, and starts a guest. */
+  async function install(): Promise<void> {
+    await takePackages(await buildPreviousPackages());
     await operate(`apt install -y ./metad_*_amd64.deb
       metadctl init 10.0.0.1 10.0.0.2 10.0.0.3 --ssh ann --package metad_*_amd64.deb
       metadctl gateway add hv1 --network lan=br0 --out hv1.yaml

@@ -1,12 +1,10 @@
 import { expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { buildMetadctl, buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-
-// Release 0.5.0 checks the pages of guests that other nodes send it, and knows no cause for missing boot files.
 
 const cluster = useCluster();
 const [NEW, OLD] = [1, 2];
@@ -20,13 +18,13 @@ async function run(program: string, node: number, line: string): Promise<string>
   return process.log;
 }
 
-test('nodes and metadctl of 0.5.0 understand what this release says of guests, and the other way round', {
-  ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN),
+test('nodes and metadctl of this and the previous release report the same refused guests', {
+  ...skipFor(isLong || isShortPass ? whyNoPreviousRelease() : LONG_RUN),
   timeout: 20 * 60_000,
 }, async () => {
-  const oldCtl = buildMetadctl('0.5.0');
+  const oldCtl = buildPreviousRelease().metadctl;
   await cluster.add(OLD);
-  cluster.install(OLD, buildRelease('0.5.0'));
+  cluster.install(OLD, buildPreviousRelease().metad);
   await cluster.form(2);
   const { hosts } = cluster.client([NEW]);
   const askAll = async (node: number, subnet: number, path: string, status: number) => {
@@ -50,15 +48,12 @@ test('nodes and metadctl of 0.5.0 understand what this release says of guests, a
       const counts = await cluster.client([node]).fleet.guests();
       return counts.networks[0]?.refused === refused && counts;
     }, `${refused} refused guests at node ${node}`);
-  expect(await until(NEW, 6)).toMatchObject({
-    networks: [{ served: 3, failed: 3, causes: [{ cause: 'noBootFiles', count: 6 }] }],
-    silent: [],
-  });
-  expect(await until(OLD, 3)).toMatchObject({
-    networks: [{ served: 3, causes: [{ cause: 'noAccess', count: 3 }] }],
-    silent: [],
-  });
+  for (const node of [NEW, OLD])
+    expect(await until(node, 6)).toMatchObject({
+      networks: [{ served: 3, failed: 3, causes: [{ cause: 'noBootFiles', count: 6 }] }],
+      silent: [],
+    });
   expect(await run(oldCtl, NEW, 'check health')).toMatch(/guests: network default: 6 of 9 hosts .* refused/);
   expect(await run(oldCtl, NEW, `explain bare-1 ${BOOT}`)).toContain('this host has no boot files');
-  expect(await run(METADCTL, OLD, 'check health')).toMatch(/network default: 3 of 6 addresses .* refused/);
+  expect(await run(METADCTL, OLD, 'check health')).toMatch(/network default: 6 of 9 hosts .* refused/);
 });
