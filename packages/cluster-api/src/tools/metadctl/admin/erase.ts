@@ -127,7 +127,7 @@ async function findHidden(
 ): Promise<string[]> {
   if (!present) return [];
   const hidden = await client.data.hidden(path, { signal });
-  return [...hidden.keys()].filter((one) => isAtOrBelow(one, path));
+  return [...(hidden?.keys() ?? [])].filter((one) => isAtOrBelow(one, path));
 }
 
 /**

@@ -58,7 +58,7 @@ export interface Part {
    * Previews the part on the cluster's present state, without its conditions. With `reach`, the preview also reports
    * the affected guests.
    */
-  readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
+  readonly preview: (reach?: boolean) => Promise<WritePreview>;
   /**
    * Separates the step that the node has refused from the rest of the part. `position` is the index of the refused
    * operation in the batch, or null if the refusal does not specify an operation.

@@ -43,7 +43,7 @@ export async function previewPlan(
   const runner = new PreviewRunner(desired.locations, flags, bootFindings.refusals);
   let reachReport: ReachReport = {};
   const show = partProgress('checking');
-  let nextPreview: Promise<WritePreview | null> | undefined;
+  let nextPreview: Promise<WritePreview> | undefined;
   try {
     for (const [i, part] of parts.entries()) {
       if (runner.hasTooManyRefusals) break;
@@ -121,7 +121,7 @@ class PreviewRunner {
   }
 
   /** Requests the preview of a part. It also queries which guests the part affects, in a dry run or without `--yes`. */
-  ask(part: Part): Promise<WritePreview | null> {
+  ask(part: Part): Promise<WritePreview> {
     return part.preview(this.#flags.dry_run || !this.#flags.yes);
   }
 
@@ -131,7 +131,7 @@ class PreviewRunner {
    */
   async run(
     part: Part,
-    pendingPreview: Promise<WritePreview | null>,
+    pendingPreview: Promise<WritePreview>,
     { isFirst }: { readonly isFirst: boolean },
   ): Promise<PreviewResult> {
     try {

@@ -223,7 +223,7 @@ async function prepareVoters({ installed }: Machines, { voters, cluster }: Job) 
 
 /** Restores the backup into a folder of the first node. Returns the id and the first version of the new cluster. */
 async function stage(
-  { file, manifest }: Backup,
+  { file }: Backup,
   { first, floor }: { readonly first: RecordedNode; readonly floor: number },
   cluster: KnownCluster,
 ) {

@@ -55,7 +55,7 @@ export interface PlannedWrite extends Plan {
 /** A write that a batch can't contain. */
 export interface SingleWrite extends Plan {
   readonly send: () => Promise<WriteResult>;
-  readonly preview: (options: { readonly reach: boolean }) => Promise<WritePreview | null>;
+  readonly preview: (options: { readonly reach: boolean }) => Promise<WritePreview>;
 }
 
 const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
