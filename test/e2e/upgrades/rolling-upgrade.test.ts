@@ -38,10 +38,10 @@ afterEach(({ task }) => {
   return cluster.close();
 });
 
-async function replace(id: number, metad: string): Promise<void> {
+async function replace(id: number, metad: string, ...flags: string[]): Promise<void> {
   await cluster.stop(id);
   cluster.install(id, metad);
-  await cluster.start(id);
+  await cluster.start(id, ...flags);
 }
 
 async function lead(id: number): Promise<void> {
@@ -299,7 +299,7 @@ test(
     await needSnapshot(3);
     await writeEveryKind('after-snapshot', [3, 2]);
 
-    await replace(3, METAD);
+    await replace(3, METAD, '--max_feature_level', '9');
     await served();
     await restoreAndBackUp(folder);
     await stream.stop();
@@ -309,10 +309,20 @@ test(
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
     await expectNoFalseAlarm(cluster);
 
-    // This release does not raise the feature level, so the whole cluster can be rolled back.
+    // Node 3 has held the feature level back, so the whole cluster can be rolled back.
     for (const id of [1, 2, 3]) await replace(id, old);
     await writeEveryKind('all-back', [1, 2]);
     expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
+
+    for (const id of [1, 2, 3]) {
+      expect((await cluster.metrics(id)).Ok.feature_level).toBe(9);
+      await replace(id, METAD);
+    }
+    await untilHighestLevel(cluster);
+    expect((await cluster.metrics(1)).Ok.feature_level).toBe(10);
+    await writeEveryKind('risen', [1, 2]);
+    expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
+    await expectNoFalseAlarm(cluster);
   },
 );
 

@@ -110,6 +110,9 @@ export const VISIBLE_EQUALS_LEVEL = 9;
 /** `enrollHost` has no effect on a VM whose MAC address is registered for another tenant: see tenant-boundary.ts. */
 export const TENANT_BOUNDARY_LEVEL = 9;
 
+/** The level that a store without a cluster reaches at its first write. Its log is replayed too, so this is fixed. */
+export const STANDALONE_LEVEL = 10;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.
@@ -120,7 +123,7 @@ export const MIN_FEATURE_LEVEL = 9;
  * The highest level that this release supports. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
-export const MAX_FEATURE_LEVEL = 9;
+export const MAX_FEATURE_LEVEL = 10;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

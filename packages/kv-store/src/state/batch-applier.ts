@@ -15,7 +15,7 @@ import {
 import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
 import { WRITE_FORMAT } from '../commands/command-table.ts';
-import { MIN_FEATURE_LEVEL, REATTACH_LEVEL } from '../commands/feature-level.ts';
+import { REATTACH_LEVEL, STANDALONE_LEVEL } from '../commands/feature-level.ts';
 import { readCommand } from './entry-command.ts';
 import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
 
@@ -96,7 +96,7 @@ export class BatchApplier {
       if (rowsLeft < 0) break;
       const command = measured ?? readCommand(entry, position, this.#file);
       if (isAheadOfLevel(entry, position)) {
-        const rise = this.#commands.apply({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }, position);
+        const rise = this.#commands.apply({ type: 'setFeatureLevel', level: STANDALONE_LEVEL }, position);
         changes.push(...rise.changes);
         position = { ...position, ...rise.updates };
       }
