@@ -1,6 +1,6 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, test } from 'vitest';
 import { agreedState, useCluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../harness/comparison.ts';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { verifyBackup } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { send, versionOf } from '../harness/http.ts';

@@ -11,15 +11,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import {
-  buildSnapshot,
-  LogStore,
-  MAX_FEATURE_LEVEL,
-  restoreBackup,
-  Store,
-  StoreError,
-  version,
-} from '@metad/kv-store';
+import { LogStore, Store, StoreError, version } from '@metad/kv-store';
+import { buildSnapshot, MAX_FEATURE_LEVEL, restoreBackup } from '@metad/kv-store/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

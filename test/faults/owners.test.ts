@@ -1,4 +1,4 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
-import { isMacClient } from '@metad/kv-store/internal';
+import { writeOf } from '@metad/kv-store';
+import { isMacClient, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished } from 'vitest';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { addGateway } from '../../packages/metad-api/test/support/test-gateway.ts';

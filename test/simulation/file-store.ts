@@ -1,13 +1,10 @@
+import { encodeCommand, type NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
 import {
-  encodeCommand,
   MAX_CHUNK_BYTES,
-  type NodeIdentity,
   type PurgeLimits,
   type SnapshotReader,
   type SnapshotReceiver,
-  StateDatabase,
-  Store,
-} from '@metad/kv-store';
+} from '@metad/kv-store/internal';
 import {
   assert,
   type bootstrapLog,

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import { readGatewayFindings } from '../../packages/cluster-api/src/tools/shared/gateway-checks.ts';
 import type { GatewayDetails } from '../../packages/metad-api/src/client/managed-gateways.ts';

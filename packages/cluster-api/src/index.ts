@@ -1,4 +1,3 @@
-export { configurationPage } from './server/config/configuration-page.ts';
 export { type ConfigOutcome, loadConfig } from './server/config/load-config.ts';
 export type { LogLevel, NodeConfig, NodeLimits, Start } from './server/config/node-config.ts';
 export { Daemon, type DaemonOptions } from './server/daemon/daemon.ts';

@@ -15,10 +15,8 @@ export {
   findEnrollmentObstacle,
   hostsWithUuid,
   mayBeEnrolledName,
-  profilesOfNetwork,
   type VmFacts,
 } from './apply/hosts/enrollment.ts';
-export { isUnset } from './apply/hosts/network-record.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export {
   type BootFileRow,
@@ -27,7 +25,6 @@ export {
   mapsSeed,
   mayHaveProfiles,
   type RecordPage,
-  type RecordRow,
   type RegistryView,
 } from './apply/hosts/registry-view.ts';
 export { tenantOfNetwork } from './apply/hosts/tenant-boundary.ts';
@@ -41,40 +38,33 @@ export {
   readInvitationUses,
   readRejoinRecord,
 } from './apply/settings/rejoin-records.ts';
+export { decodeRules } from './apply/tables/rule-table.ts';
 export * from './commands/admin.ts';
-export type { ChangeKind, ConditionKind } from './commands/command.ts';
-export { idempotencyKeyOf, isSlowToDecode } from './commands/command-codec.ts';
+export { type ChangeKind, isUndo } from './commands/command.ts';
+export {
+  CommandFormatError,
+  decodeCommand,
+  FIRST_COMMANDS,
+  idempotencyKeyOf,
+  isIdempotencyKey,
+  isSlowToDecode,
+  stampWrite,
+} from './commands/command-codec.ts';
 export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
-  ASSIGNMENTS_LEVEL,
-  BACKUP_PLACES_LEVEL,
-  BACKUPS_LEVEL,
   COMPARISON_LEVEL,
-  CORRECTED_TIME_LEVEL,
-  DIGEST_VERSIONS_LEVEL,
-  ENROLLMENT_LEVEL,
-  ERASES_HIDDEN_LEVEL,
-  GATEWAY_FLAGS_LEVEL,
-  GATEWAYS_LEVEL,
-  HOLD_LEVEL,
-  HOST_TEXTS_LEVEL,
+  FIRST_FEATURE_LEVEL,
   HOSTS_LEVEL,
-  INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
-  LOOSE_YAML_LEVEL,
+  LAST_FEATURE_LEVEL,
   MACS_LEVEL,
+  MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
   MIN_FEATURE_LEVEL,
-  NETWORK_MERGE_LEVEL,
-  NEXT_GRANTS_LEVEL,
-  PEER_QUERY_LEVEL,
-  PROFILES_LEVEL,
-  REATTACH_LEVEL,
-  RENEWAL_LEVEL,
-  TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/mac-address.ts';
+export { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, segmentsOf } from './commands/path.ts';
 export * from './commands/profile.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
@@ -96,10 +86,28 @@ export {
   syncFileAsync,
   writeDurably,
 } from './files/durable-file.ts';
+export { isFull, namingFile, unlessFull } from './files/store-error.ts';
+export { markHandled, startWorker } from './files/worker.ts';
+export type { PurgeLimits } from './log/log-writes.ts';
+export {
+  decodeProposal,
+  encodeProposal,
+  type FoundingProposal,
+  type PeerDisk,
+  type PeerDisks,
+} from './log/node-identity.ts';
+export { readIdentity } from './log/read-identity.ts';
 export { replayDirectory } from './replay-directory.ts';
-export { readSurvivor, type Survivor } from './snapshots/snapshot-manifest.ts';
+export { restoreBackup } from './restore.ts';
+export { buildSnapshot } from './snapshots/build-snapshot.ts';
+export { readSurvivor, type Survivor, verifyBackup } from './snapshots/snapshot-manifest.ts';
+export { MAX_CHUNK_BYTES, type SnapshotReader } from './snapshots/snapshot-reader.ts';
+export type { SnapshotOffer, SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
+export type { SnapshotStore } from './snapshots/snapshot-store.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export { isDecodable } from './state/large-jobs.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';
+export { StateView } from './state/state-view.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';
+export { verifyDataDirectory } from './verify-directory.ts';

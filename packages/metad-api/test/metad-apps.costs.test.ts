@@ -1,4 +1,5 @@
-import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hostOf, SHARED_PATH, SHARED_VALUES } from '../../../examples/learner-capacity/fleet.ts';
 import { recordStatements } from '../../../test/statements.ts';

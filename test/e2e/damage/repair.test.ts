@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { verifyBackup } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { compareAll, damage, repaired, replaceBytes, statusOf, verdictsOf } from '../../harness/disks.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { verifyBackup } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import { MetadClient, type MetadManageClient } from '@metad/metad-api/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BUILD_FLAGS, missingGo } from '../../../release/go.ts';

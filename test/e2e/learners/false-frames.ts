@@ -1,4 +1,5 @@
-import { encodeCommand, MAX_FEATURE_LEVEL, version, writeOf } from '@metad/kv-store';
+import { encodeCommand, version, writeOf } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import {
   type LogId,
   logIndex,

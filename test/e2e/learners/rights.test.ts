@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { type ContentCommand, decodeCommand, encodeCommand, writeOf } from '@metad/kv-store';
-import { tagOf, withTag } from '@metad/kv-store/internal';
+import { type ContentCommand, encodeCommand, writeOf } from '@metad/kv-store';
+import { decodeCommand, tagOf, withTag } from '@metad/kv-store/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { verifyBackup } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import type { Cluster } from '../../harness/cluster.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';

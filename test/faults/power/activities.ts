@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { verifyBackup } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import { expect } from 'vitest';
 import type { Cluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';

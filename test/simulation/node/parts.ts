@@ -1,4 +1,5 @@
-import type { NodeIdentity, StateView } from '@metad/kv-store';
+import type { NodeIdentity } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { Message } from '@metad/raft-core';
 import { CallRouter } from '../../../packages/cluster-api/src/server/node/calls/call-router.ts';
 import { FeatureLevels } from '../../../packages/cluster-api/src/server/node/calls/feature-levels.ts';

@@ -1,4 +1,5 @@
-import { decodeCommand, MAX_FEATURE_LEVEL, StoreError } from '@metad/kv-store';
+import { StoreError } from '@metad/kv-store';
+import { decodeCommand, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { DEFAULT_RAFT_LIMITS } from '@metad/raft-core';
 import type { Call } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import { Violation } from '../../../packages/raft-core/simulation/invariant.ts';

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { type SnapshotManifest, type SnapshotOffer, StoreError } from '@metad/kv-store';
+import { type SnapshotManifest, StoreError } from '@metad/kv-store';
+import type { SnapshotOffer } from '@metad/kv-store/internal';
 import { assert, compareLogId, type LogId } from '@metad/raft-core';
 import type { OpenSnapshot } from '../../../packages/cluster-api/src/server/node/snapshots/builds.ts';
 import type { PartialSnapshot } from '../../../packages/cluster-api/src/server/node/snapshots/receiving.ts';

@@ -1,12 +1,5 @@
-import {
-  type Command,
-  decodeCommand,
-  encodeCommand,
-  FIRST_FEATURE_LEVEL,
-  type Version,
-  version,
-  writeOf,
-} from '@metad/kv-store';
+import { type Command, encodeCommand, type Version, version, writeOf } from '@metad/kv-store';
+import { decodeCommand, FIRST_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import {
   assert,
   EMPTY_MEMBERSHIP,

@@ -1,4 +1,4 @@
-import type { FoundingProposal } from '@metad/kv-store';
+import type { FoundingProposal } from '@metad/kv-store/internal';
 import { majority, type NodeId, nodeId } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import type { Founding, MemberProbe } from '../../src/server/node/founding/founding.ts';

@@ -38,17 +38,8 @@ export const ERASES_HIDDEN_LEVEL = 4;
 /** The time of the state may go back, and the signing keys can get new dates. */
 export const CORRECTED_TIME_LEVEL = 4;
 
-/** A host's `meta-data` may have forms of YAML that only cloud-init's parser allows. */
-export const LOOSE_YAML_LEVEL = 4;
-
 /** A command may have a tag: see tag.ts. */
 export const TAGS_LEVEL = 4;
-
-/** A membership may have invited learners: read replicas that joined by an invitation. */
-export const INVITATIONS_LEVEL = 4;
-
-/** A node that supports this level responds to peer queries about its request log. */
-export const PEER_QUERY_LEVEL = 4;
 
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;
@@ -62,9 +53,6 @@ export const BACKUP_PLACES_LEVEL = 6;
 /** Nodes compare their rows (the command `compareRows`), and a closed state has a checksum of its position. */
 export const COMPARISON_LEVEL = 6;
 
-/** The settings may have the keys of gateways. A node below this level would not serve them, nor keep them in a restore. */
-export const GATEWAYS_LEVEL = 6;
-
 /**
  * A client may be a MAC address. The old commands that replace all addresses of a host, or all mappings of a network,
  * leave such clients alone. This does not affect the replay of old logs, which contain no MAC addresses.
@@ -73,9 +61,6 @@ export const MACS_LEVEL = 6;
 
 /** The rows of log.db have checksums, which an earlier release would not keep up to date. */
 export const LOG_CHECKSUMS_LEVEL = 7;
-
-/** Nodes send the state's version with each digest that they exchange. */
-export const DIGEST_VERSIONS_LEVEL = 7;
 
 /** A repair is followed by a new version (the command `renewVersion`). */
 export const RENEWAL_LEVEL = 7;

@@ -1,4 +1,4 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { MetadError, MetadManageClient, type ProblemDetails } from '../../src/client/index.ts';
 import { listening } from '../support/listening.ts';

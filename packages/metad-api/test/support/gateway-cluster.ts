@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { Duplex } from 'node:stream';
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import type { GatewayDetails, GatewayStatusList } from '../../src/client/managed-gateways.ts';
 import { markAsGateway } from '../../src/core/http/connection-key.ts';

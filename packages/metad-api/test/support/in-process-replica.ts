@@ -7,14 +7,13 @@ import {
   type Command,
   type ContentCommand,
   encodeCommand,
-  isUndo,
   StateDatabase,
   StateMachine,
   type Version,
   type WriteCommand,
   type WriteResult,
 } from '@metad/kv-store';
-import type { PreviewOptions } from '@metad/kv-store/internal';
+import { isUndo, type PreviewOptions } from '@metad/kv-store/internal';
 import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import type {
   BarrierOutcome,

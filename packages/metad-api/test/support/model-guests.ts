@@ -1,4 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
 import { findRange } from '../../src/core/view/ranges.ts';
 import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';

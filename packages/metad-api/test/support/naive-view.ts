@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net';
-import type { AccessRule, Leaf, StateView } from '@metad/kv-store';
-import type { Grant } from '@metad/kv-store/internal';
+import type { AccessRule, Leaf } from '@metad/kv-store';
+import type { Grant, StateView } from '@metad/kv-store/internal';
 import { joinFiles } from '../../src/features/boot-files/user-data/join.ts';
 import { NOT_FOUND } from './test-node.ts';
 

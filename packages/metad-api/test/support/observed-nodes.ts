@@ -1,5 +1,4 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { isMacClient } from '@metad/kv-store/internal';
+import { isMacClient, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import type { AppliedState, GuestRequests, Reader, Rollout } from '../../src/client/delivery.ts';
 import type { Replica } from '../../src/core/replica.ts';

@@ -1,4 +1,4 @@
-import type { StateView } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { Form } from '../../src/core/http/negotiate.ts';
 import type { ReadResult } from '../../src/core/render/read-result.ts';
 import { renderResult } from '../../src/core/render/render.ts';

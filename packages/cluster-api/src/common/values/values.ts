@@ -1,7 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { isAddressRange } from '@metad/metad-api';
-import { EXPECTED_NETWORK, NETWORK_NAME, readDuration, readQuantity } from '@metad/metad-api/internal';
+import {
+  EXPECTED_NETWORK,
+  isAddressRange,
+  NETWORK_NAME,
+  readDuration,
+  readQuantity,
+} from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { homeFolder } from '../files/home-folder.ts';

@@ -1,5 +1,4 @@
-import { LAST_FEATURE_LEVEL } from '@metad/kv-store';
-import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { LAST_FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import {
   addressRanges,

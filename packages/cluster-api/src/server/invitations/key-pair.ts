@@ -8,8 +8,8 @@ import {
   verify,
 } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { namingFile, StoreError } from '@metad/kv-store';
-import { writeDurably } from '@metad/kv-store/internal';
+import { StoreError } from '@metad/kv-store';
+import { namingFile, writeDurably } from '@metad/kv-store/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 

@@ -1,4 +1,4 @@
-import { startWorker } from '@metad/kv-store';
+import { startWorker } from '@metad/kv-store/internal';
 import type { DestinationStream, Logger } from 'pino';
 import { limitExitTime } from '../../common/process/exit.ts';
 import { LogQueue } from './log-queue.ts';

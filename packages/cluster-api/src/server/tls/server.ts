@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, TlsOptions, Server as TlsServer } from 'node:tls';
-import { badRequest, type Problem } from '@metad/metad-api';
+import { badRequest, type Problem } from '@metad/metad-api/internal';
 import { clientNameIn } from '../../common/certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
 import {

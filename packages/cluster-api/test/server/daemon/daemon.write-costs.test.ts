@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import { MessagePort } from 'node:worker_threads';
-import { encodeCommand, MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { encodeCommand } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { hostOf } from '../../../../../examples/learner-capacity/fleet.ts';
 import { reservePorts } from '../../../../../test/harness/ports.ts';

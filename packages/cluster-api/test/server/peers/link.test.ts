@@ -1,6 +1,6 @@
 import dns from 'node:dns';
 import { duplexPair } from 'node:stream';
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LINUX_ONLY } from '../../../../../test/skips.ts';

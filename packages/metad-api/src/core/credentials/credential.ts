@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { isAtOrBelow, type Setting, type StateView } from '@metad/kv-store';
+import type { Setting } from '@metad/kv-store';
+import { isAtOrBelow, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 
 /**

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { isAtOrBelow, type Operations, parentOf, type StateView } from '@metad/kv-store';
+import type { Operations } from '@metad/kv-store';
+import { isAtOrBelow, parentOf, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { allows, type Identity } from './credential.ts';
 

@@ -1,4 +1,4 @@
-import { canonicalPath, segmentsOf } from '@metad/kv-store';
+import { canonicalPath, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, type Problem, refuse } from './problem.ts';
 
 /** A parsed request target: the path and the query of the request line. */

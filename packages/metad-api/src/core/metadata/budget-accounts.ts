@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { BudgetAccountOf } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { addressOf, inNetwork } from '../http/client-name.ts';

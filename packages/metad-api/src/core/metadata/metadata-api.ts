@@ -1,4 +1,4 @@
-import { ROOT } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';

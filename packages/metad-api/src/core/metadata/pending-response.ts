@@ -1,4 +1,5 @@
-import { isAtOrBelow, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';

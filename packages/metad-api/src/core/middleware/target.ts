@@ -1,4 +1,4 @@
-import { ROOT } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import { allows } from '../credentials/credential.ts';
 import { badParameter, badRequest, type Problem } from '../http/problem.ts';
 import { findPathProblem, splitTarget } from '../http/target.ts';

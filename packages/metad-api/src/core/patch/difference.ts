@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, ROOT, segmentsOf } from '@metad/kv-store';
+import { isAtOrBelow, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { StepMeter, type Steps } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { withEarlierLeaves } from '../view/earlier-data.ts';

@@ -1,4 +1,5 @@
-import { segmentsOf, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import { segmentsOf } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import { type Answer, bytesIn, shareable } from '../http/answer.ts';
 import { NO_STORE } from '../http/headers.ts';

@@ -1,4 +1,5 @@
-import { type StateSource, type StateView, type Version, version } from '@metad/kv-store';
+import { type StateSource, type Version, version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { CacheNotes, EnvelopeNotes } from '../read/cache-notes.ts';

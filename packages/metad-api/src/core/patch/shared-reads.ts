@@ -1,5 +1,5 @@
-import type { Leaf, StateView, Version } from '@metad/kv-store';
-import { ERASED_SETTING } from '@metad/kv-store/internal';
+import type { Leaf, Version } from '@metad/kv-store';
+import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import type { LeafPages } from '../view/leaf-reader.ts';
 import { PatchAnswers } from './patch-answer.ts';

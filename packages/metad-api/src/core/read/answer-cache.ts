@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
-import { isAtOrBelow, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { STATUS_OF } from '../http/problem.ts';
 import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { Entitlement } from '../view/entitlements.ts';

@@ -1,4 +1,5 @@
-import { joinPath, type Leaf, ROOT, type StateView, type Version } from '@metad/kv-store';
+import type { Leaf, Version } from '@metad/kv-store';
+import { joinPath, ROOT, type StateView } from '@metad/kv-store/internal';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
 import { BodyBuilder, buildBody } from '../render/body-builder.ts';
 import { type Position, sortKeyOf } from '../render/fields.ts';

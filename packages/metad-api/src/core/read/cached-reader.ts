@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
-import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import { isAtOrBelow, type StateView } from '@metad/kv-store/internal';
 import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import { NO_STORE } from '../http/headers.ts';

@@ -1,4 +1,5 @@
-import type { StateCursor, StateSource, StateView, Version } from '@metad/kv-store';
+import type { StateCursor, StateSource, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
 import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';

@@ -1,4 +1,5 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { type Answer, answerOf, type Body } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';

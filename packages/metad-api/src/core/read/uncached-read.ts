@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { isAtOrBelow, ROOT, type StateView, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import { isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/internal';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';

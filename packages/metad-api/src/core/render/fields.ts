@@ -1,4 +1,4 @@
-import { ROOT, segmentsOf } from '@metad/kv-store';
+import { ROOT, segmentsOf } from '@metad/kv-store/internal';
 import type { Form } from '../http/negotiate.ts';
 import type { Tree } from './read-result.ts';
 import { formKeyOf, writerOf } from './render.ts';

@@ -1,4 +1,5 @@
-import { type Leaf, ROOT } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import type { Document } from './document.ts';
 
 /** The result of a read, not yet rendered. */

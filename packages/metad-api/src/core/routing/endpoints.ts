@@ -1,5 +1,5 @@
 import type { RouteConfig } from '@hono/zod-openapi';
-import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { RouterRoute } from 'hono/types';
 import { SCOPES } from '../credentials/credential.ts';
 import type { Need } from '../credentials/permission.ts';

@@ -1,4 +1,4 @@
-import { joinPath, ROOT } from '@metad/kv-store';
+import { joinPath, ROOT } from '@metad/kv-store/internal';
 import { QUERY_COST, StepMeter, type Steps } from '../steps.ts';
 import { type Access, namesBelow } from './access.ts';
 import { Layers, type Shape } from './layers.ts';

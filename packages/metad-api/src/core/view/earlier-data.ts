@@ -1,4 +1,5 @@
-import { isAtOrBelow, type Leaf } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { compareUtf8 } from '../sort.ts';
 import { type LeafPages, NO_VALUE } from './leaf-reader.ts';
 

@@ -1,5 +1,5 @@
-import { type AccessRule, type Change, type StateView, type Version, version } from '@metad/kv-store';
-import { type Grant, networkNameOf, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import { type AccessRule, type Change, type Version, version } from '@metad/kv-store';
+import { type Grant, networkNameOf, PROFILES, profilePathOf, type StateView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import type { Boot, BootViews } from './boot-views.ts';

@@ -1,5 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store';
-import { PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import { isAtOrBelow, PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal';
 import type { Access } from './access.ts';
 import { bootAt } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';

@@ -1,4 +1,5 @@
-import { joinPath, type Leaf, parentOf, ROOT, segmentsOf } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { joinPath, parentOf, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { compareUtf8, sorted } from '../sort.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';

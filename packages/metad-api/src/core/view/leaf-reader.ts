@@ -1,4 +1,5 @@
-import { isAtOrBelow, type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
+import type { Leaf, TreeName } from '@metad/kv-store';
+import { isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/internal';
 import { MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../steps.ts';
 
 /** The maximum size of one response, or of one page of it. */

@@ -1,5 +1,13 @@
-import { canonicalPath, isAtOrBelow, joinPath, type Leaf, ROOT } from '@metad/kv-store';
-import { PROFILE_KEY, profilePathOf, targetsOf } from '@metad/kv-store/internal';
+import type { Leaf } from '@metad/kv-store';
+import {
+  canonicalPath,
+  isAtOrBelow,
+  joinPath,
+  PROFILE_KEY,
+  profilePathOf,
+  ROOT,
+  targetsOf,
+} from '@metad/kv-store/internal';
 
 /** Each client finds its own mapping at this path. The targets are shown in place of the keys. */
 export const SELF = '/self';

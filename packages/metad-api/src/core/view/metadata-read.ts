@@ -1,4 +1,5 @@
-import { isAtOrBelow, type Leaf, parentOf, ROOT } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import { MISSING, type ReadResult, resultOfLeaves, type Tree } from '../render/read-result.ts';
 import { compareUtf8 } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';

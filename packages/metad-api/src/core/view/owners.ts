@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import type { Binding, SessionMode } from '@metad/kv-store/internal';
+import type { Binding, SessionMode, StateView } from '@metad/kv-store/internal';
 import { type Feed, RecordCache } from './record-cache.ts';
 
 /**

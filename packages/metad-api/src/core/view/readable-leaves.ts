@@ -1,4 +1,5 @@
-import { joinPath, type Leaf, ROOT } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { joinPath, ROOT } from '@metad/kv-store/internal';
 import { compareUtf8 } from '../sort.ts';
 import type { Steps } from '../steps.ts';
 import type { Access } from './access.ts';

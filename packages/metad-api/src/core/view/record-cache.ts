@@ -1,4 +1,5 @@
-import type { Change, StateView, Version } from '@metad/kv-store';
+import type { Change, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 
 /** The parts of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */

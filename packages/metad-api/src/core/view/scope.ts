@@ -1,4 +1,4 @@
-import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { Access } from './access.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
 import { type Entitlement, followsRanges, sharedSourceOf } from './entitlements.ts';

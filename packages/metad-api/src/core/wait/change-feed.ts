@@ -1,4 +1,5 @@
-import type { AppliedBatch, Change, StateView, Version } from '@metad/kv-store';
+import type { AppliedBatch, Change, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { Replica } from '../replica.ts';
 import { ChangeWindow, type LatestChanges, type NamedChange, type WindowLimits } from './change-window.ts';
 

@@ -1,5 +1,5 @@
-import { type Change, parentOf, type Version } from '@metad/kv-store';
-import { PROFILES } from '@metad/kv-store/internal';
+import type { Change, Version } from '@metad/kv-store';
+import { PROFILES, parentOf } from '@metad/kv-store/internal';
 import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 export interface WindowLimits {

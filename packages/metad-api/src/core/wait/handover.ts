@@ -1,4 +1,5 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { ChangeFeed } from './change-feed.ts';
 import type { WaitQuery } from './waiter.ts';
 

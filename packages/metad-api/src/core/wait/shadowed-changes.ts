@@ -1,4 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { StepMeter, type Steps } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { Layers } from '../view/layers.ts';

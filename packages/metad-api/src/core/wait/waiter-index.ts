@@ -1,4 +1,4 @@
-import { parentOf } from '@metad/kv-store';
+import { parentOf } from '@metad/kv-store/internal';
 import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../compact-set.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { type QueryScope, scopeKey, scopeOf, sharedSourceAt } from '../view/scope.ts';

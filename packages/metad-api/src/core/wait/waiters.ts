@@ -1,4 +1,5 @@
-import { type Change, type StateView, type Version, version } from '@metad/kv-store';
+import { type Change, type Version, version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { QUERY_COST } from '../steps.ts';
 import {
   type Entitlement,

@@ -1,12 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import {
-  type ContentCommand,
-  isAtOrBelow,
-  type Precondition,
-  ROOT,
-  segmentsOf,
-  version,
-} from '@metad/kv-store';
+import { type ContentCommand, type Precondition, version } from '@metad/kv-store';
+import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type {
   Batch as BatchBody,

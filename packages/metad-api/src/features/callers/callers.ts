@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK, type StateView } from '@metad/kv-store/internal';
 import type { Sender } from '../../core/http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { createForwardCheck, readAddress } from '../../core/http/ip-address.ts';

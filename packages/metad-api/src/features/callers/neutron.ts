@@ -1,6 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { StateView } from '@metad/kv-store';
-import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { Answer } from '../../core/http/answer.ts';
 import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf } from '../../core/http/client-name.ts';

@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, ROOT, type StateView } from '@metad/kv-store';
+import { canonicalPath, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type {
   CreatedCredentialBody,

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import type { Setting, StateView } from '@metad/kv-store';
+import type { Setting } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { type Credential, settingOfToken, storedCredential } from '../../core/credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
 import type { Problem } from '../../core/http/problem.ts';

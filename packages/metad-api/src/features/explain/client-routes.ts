@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
-import { networkNameOf, PROFILE_KEY } from '@metad/kv-store/internal';
+import type { Leaf } from '@metad/kv-store';
+import { canonicalPath, networkNameOf, PROFILE_KEY, type StateView } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';

@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store/internal';
 import type { Steps } from '../../core/steps.ts';
 import type { MatchedRule } from '../../core/view/access.ts';
 import { bootAt } from '../../core/view/cloud-init.ts';

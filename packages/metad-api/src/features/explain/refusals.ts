@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { DEFAULT_NETWORK, isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK, isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { Refusal } from '../../client/documents.ts';
 import { addressOf } from '../../core/http/client-name.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';

@@ -1,5 +1,5 @@
-import type { HistoryChange, HistoryEntry, StateView, Version } from '@metad/kv-store';
-import { RECORD_KINDS, VERSION_STEP } from '@metad/kv-store/internal';
+import type { HistoryChange, HistoryEntry, Version } from '@metad/kv-store';
+import { RECORD_KINDS, type StateView, VERSION_STEP } from '@metad/kv-store/internal';
 import { advised, type Checked, ok, type Refused, refuse } from '../../core/http/problem.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';

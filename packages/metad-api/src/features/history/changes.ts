@@ -1,13 +1,19 @@
 import {
   type AccessRule,
-  decodeRules,
   type HistoryChange,
   type HistoryEntry,
-  type StateView,
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
-import { hasLayers, isRecordKind, RECORD_KINDS, REPAIR_AUTHOR, targetsOf } from '@metad/kv-store/internal';
+import {
+  decodeRules,
+  hasLayers,
+  isRecordKind,
+  RECORD_KINDS,
+  REPAIR_AUTHOR,
+  type StateView,
+  targetsOf,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../core/http/problem.ts';

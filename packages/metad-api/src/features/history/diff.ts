@@ -1,4 +1,5 @@
-import { type StateView, type Version, version } from '@metad/kv-store';
+import { type Version, version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { badParameter, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { cursorOf, nameIn } from '../../core/manage/base/common.ts';
 import { type Document, record } from '../../core/render/document.ts';

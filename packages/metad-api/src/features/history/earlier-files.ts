@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { type HistoryEntry, type StateView, type Version, version as versionOf } from '@metad/kv-store';
+import { type HistoryEntry, type Version, version as versionOf } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../core/http/problem.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import { charactersIn } from './changes.ts';

@@ -1,13 +1,5 @@
-import {
-  type HistoryChange,
-  type HistoryEntry,
-  isAtOrBelow,
-  ROOT,
-  type StateView,
-  type Version,
-  version,
-} from '@metad/kv-store';
-import { clientAt } from '@metad/kv-store/internal';
+import { type HistoryChange, type HistoryEntry, type Version, version } from '@metad/kv-store';
+import { clientAt, isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../core/http/problem.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';

@@ -1,5 +1,13 @@
-import { type HistoryChange, isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
-import { bootPathOf, fileOwnerOf, isFileAtOrBelow, profileNameOf } from '@metad/kv-store/internal';
+import type { HistoryChange } from '@metad/kv-store';
+import {
+  bootPathOf,
+  fileOwnerOf,
+  isAtOrBelow,
+  isFileAtOrBelow,
+  profileNameOf,
+  ROOT,
+  segmentsOf,
+} from '@metad/kv-store/internal';
 import { allows, type Identity } from '../../core/credentials/credential.ts';
 import { clientInAnySpelling, EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';

@@ -1,4 +1,5 @@
-import { type StateView, type Version, version as versionOf } from '@metad/kv-store';
+import { type Version, version as versionOf } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { Budget, type BudgetAccount } from '../../core/http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, refuse, unavailable } from '../../core/http/problem.ts';
 import { STALE } from '../../core/http/stale.ts';

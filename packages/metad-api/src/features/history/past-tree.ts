@@ -1,4 +1,5 @@
-import { isAtOrBelow, type Leaf, parentOf, ROOT, type StateView, type Version } from '@metad/kv-store';
+import type { Leaf, Version } from '@metad/kv-store';
+import { isAtOrBelow, parentOf, ROOT, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok, type Problem, refuse, tooLarge } from '../../core/http/problem.ts';
 import { compareUtf8, sorted } from '../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';

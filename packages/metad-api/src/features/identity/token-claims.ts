@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { StateView } from '@metad/kv-store';
-import { type Issuer, networkNameOf, type SigningAlgorithm } from '@metad/kv-store/internal';
+import { type Issuer, networkNameOf, type SigningAlgorithm, type StateView } from '@metad/kv-store/internal';
 import { backdatingSeconds } from '../../client/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../../core/http/problem.ts';
 

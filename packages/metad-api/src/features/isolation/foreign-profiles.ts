@@ -1,4 +1,4 @@
-import { type Operations, type StateView, segmentsOf } from '@metad/kv-store';
+import type { Operations } from '@metad/kv-store';
 import {
   type AccessChange,
   type Grant,
@@ -6,6 +6,8 @@ import {
   profilePathOf,
   type RecordPage,
   type RegistryView,
+  type StateView,
+  segmentsOf,
 } from '@metad/kv-store/internal';
 import { quote } from '../../core/render/quote.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';

@@ -1,5 +1,5 @@
-import { isAtOrBelow, type Operations, type StateView } from '@metad/kv-store';
-import { type AccessChange, dataPathOf } from '@metad/kv-store/internal';
+import type { Operations } from '@metad/kv-store';
+import { type AccessChange, dataPathOf, isAtOrBelow, type StateView } from '@metad/kv-store/internal';
 import { hostShownBy } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../core/render/quote.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';

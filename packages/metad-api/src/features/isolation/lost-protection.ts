@@ -1,10 +1,11 @@
-import { isAtOrBelow, type StateView } from '@metad/kv-store';
 import {
   type AccessChange,
   type Grant,
   type HostAccess,
+  isAtOrBelow,
   networkNameOf,
   profilePathOf,
+  type StateView,
 } from '@metad/kv-store/internal';
 import {
   ALLOW,

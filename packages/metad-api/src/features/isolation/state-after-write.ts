@@ -1,10 +1,10 @@
-import type { StateView } from '@metad/kv-store';
 import {
   type AccessChange,
   type Grant,
   type HostAccess,
   isMacClient,
   networkNameOf,
+  type StateView,
 } from '@metad/kv-store/internal';
 import { hostShownBy, NO_GRANT } from '@metad/kv-store/internal/host-model';
 import ipaddr from 'ipaddr.js';

@@ -1,5 +1,5 @@
-import type { Change, StateView } from '@metad/kv-store';
-import { type Grant, networkNameOf } from '@metad/kv-store/internal';
+import type { Change } from '@metad/kv-store';
+import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import { ANY, hostsShown, isForeign, type NetworkAndTenant, type Owner } from './host-visibility.ts';

@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
-import { MAX_HOST_PROFILES, networkNameOf, UNSET_NETWORK } from '@metad/kv-store/internal';
+import { MAX_HOST_PROFILES, networkNameOf, type StateView, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';

@@ -1,5 +1,10 @@
-import type { StateView } from '@metad/kv-store';
-import { isMacClient, networkNameOf, SESSION_MODES, UNSET_NETWORK } from '@metad/kv-store/internal';
+import {
+  isMacClient,
+  networkNameOf,
+  SESSION_MODES,
+  type StateView,
+  UNSET_NETWORK,
+} from '@metad/kv-store/internal';
 import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import type { NetworkSettings, SessionMode } from '../../client/managed-records.ts';

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type ContentCommand, type StateView, segmentsOf } from '@metad/kv-store';
-import { bootPathOf, profilePathOf } from '@metad/kv-store/internal';
+import type { ContentCommand } from '@metad/kv-store';
+import { bootPathOf, profilePathOf, type StateView, segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedProfile } from '../../client/managed-profiles.ts';
 import type { PageBody } from '../../client/managed-records.ts';

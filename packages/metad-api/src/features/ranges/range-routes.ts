@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { ContentCommand, StateView } from '@metad/kv-store';
-import { type Grant, networkNameOf } from '@metad/kv-store/internal';
+import type { ContentCommand } from '@metad/kv-store';
+import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedRange, PageBody, RangeSettings } from '../../client/managed-records.ts';
 import { tagHeaders } from '../../core/http/headers.ts';

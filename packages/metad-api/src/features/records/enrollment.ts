@@ -1,4 +1,3 @@
-import type { StateView } from '@metad/kv-store';
 import {
   type EnrolledCounts,
   type EnrollHost,
@@ -6,6 +5,7 @@ import {
   lowerAscii,
   MAX_HOST_PROFILES,
   networkNameOf,
+  type StateView,
 } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import {

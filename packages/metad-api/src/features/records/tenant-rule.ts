@@ -1,8 +1,9 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
 import {
   type HostRecord,
   hostsWithUuid,
   networkNameOf,
+  type StateView,
   tenantOfNetwork,
   type VmFacts,
 } from '@metad/kv-store/internal';

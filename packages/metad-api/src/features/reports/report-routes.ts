@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
-import { addressMembers, type Reported } from '@metad/kv-store/internal';
+import { addressMembers, type Reported, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { PageBody } from '../../client/managed-records.ts';
 import type { HostReport } from '../../client/managed-reports.ts';

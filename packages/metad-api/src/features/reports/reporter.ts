@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { readNetwork } from '../networks/networks.ts';
 
 /**

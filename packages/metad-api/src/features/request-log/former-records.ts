@@ -1,5 +1,5 @@
-import type { StateView, Version } from '@metad/kv-store';
-import { type HostRecord, KEPT_LIMITS } from '@metad/kv-store/internal';
+import type { Version } from '@metad/kv-store';
+import { type HostRecord, KEPT_LIMITS, type StateView } from '@metad/kv-store/internal';
 import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
 import type { ClientRecord } from './client-record.ts';
 

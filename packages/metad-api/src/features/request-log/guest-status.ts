@@ -1,4 +1,4 @@
-import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { RefusalCause } from '../../client/delivery-guests.ts';
 import type { ApiRequest } from '../../core/http/api-request.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';

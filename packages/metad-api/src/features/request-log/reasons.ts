@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store/internal';
 import type { Answer } from '../../core/http/answer.ts';
 import type { Sender } from '../../core/http/api-request.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';

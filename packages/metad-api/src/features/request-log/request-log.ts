@@ -1,5 +1,5 @@
-import type { Change, StateView, Version } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import type { Change, Version } from '@metad/kv-store';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { type Entitlements, followsRanges } from '../../core/view/entitlements.ts';
 import { findRange } from '../../core/view/ranges.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';

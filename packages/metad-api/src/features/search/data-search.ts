@@ -1,4 +1,5 @@
-import { type Leaf, ROOT, type StateView } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { ROOT, type StateView } from '@metad/kv-store/internal';
 import { Matcher } from '../../client/search-match.ts';
 import { MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import { LeafReader } from '../../core/view/leaf-reader.ts';

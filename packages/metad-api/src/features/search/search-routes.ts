@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import { parentOf, type StateView } from '@metad/kv-store';
+import { parentOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { HiddenPage, MatchPage, NamePage } from '../../client/documents.ts';
 import { type Checked, ok } from '../../core/http/problem.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Operations, StateView, Version } from '@metad/kv-store';
-import { type HostRecord, isMacClient, type PutHost } from '@metad/kv-store/internal';
+import type { Operations, Version } from '@metad/kv-store';
+import { type HostRecord, isMacClient, type PutHost, type StateView } from '@metad/kv-store/internal';
 import { areSameFiles, readerOf, WrittenFiles } from '../boot-files/checks/written-files.ts';
 import type { DeliveryTracker } from '../delivery/peer-queries/delivery-tracker.ts';
 import type { GatewayContacts, Vm } from '../gateways/status/gateway-contacts.ts';

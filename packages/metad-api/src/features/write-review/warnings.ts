@@ -1,5 +1,5 @@
-import { type AccessRule, type Leaf, type Operations, segmentsOf } from '@metad/kv-store';
-import { isMacClient, targetsOf } from '@metad/kv-store/internal';
+import type { AccessRule, Leaf, Operations } from '@metad/kv-store';
+import { isMacClient, segmentsOf, targetsOf } from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { addressOf } from '../../core/http/client-name.ts';
 import { advised } from '../../core/http/problem.ts';

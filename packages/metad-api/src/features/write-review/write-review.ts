@@ -1,5 +1,4 @@
-import { isUndo } from '@metad/kv-store';
-import { type AccessChange, namesProfile } from '@metad/kv-store/internal';
+import { type AccessChange, isUndo, namesProfile } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';

@@ -1,4 +1,5 @@
-import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CachedReader } from '../../../src/core/read/cached-reader.ts';
 import { LongReads } from '../../../src/core/read/long-reads.ts';

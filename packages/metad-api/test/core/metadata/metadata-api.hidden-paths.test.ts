@@ -1,4 +1,4 @@
-import { StateView } from '@metad/kv-store';
+import { StateView } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
 import { MANY, writeMany } from '../../support/large-tree.ts';
 import { JSON_TYPE, type Sent, TestNode } from '../../support/test-node.ts';

@@ -6,7 +6,7 @@ import { Observer } from '../../../src/core/http/observer.ts';
 import { Transfers } from '../../../src/core/http/transfers.ts';
 import { manageErrorFormat } from '../../../src/core/manage/base/common.ts';
 import { addRoute } from '../../../src/core/routing/add-route.ts';
-import { createPortApp, needs, nodeListener, respond } from '../../../src/index.ts';
+import { createPortApp, needs, nodeListener, respond } from '../../../src/internal.ts';
 import { listening } from '../../support/listening.ts';
 import { JSON_TYPE, TestNode } from '../../support/test-node.ts';
 

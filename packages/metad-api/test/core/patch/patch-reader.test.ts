@@ -1,4 +1,5 @@
-import { StateView, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
+import { StateView } from '@metad/kv-store/internal';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { MetadSettings } from '../../../src/core/settings.ts';
 import { settle, TestNode } from '../../support/test-node.ts';

@@ -1,6 +1,7 @@
 import type { Leaf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import { BodyBuilder, BUFFER_BYTES } from '../../../src/core/render/body-builder.ts';
+import { Position } from '../../../src/core/render/fields.ts';
 import { Listing } from '../../../src/core/render/listing.ts';
 import type { Steps } from '../../../src/core/steps.ts';
 
@@ -16,7 +17,7 @@ const nameOf = (n: number) => `h${String(n).padStart(4, '0')}`;
 
 // The padding moves the end of the first buffer through every byte of the repeated text.
 test.for(['json', 'yaml', 'text'] as const)('a small part of an updated %s listing is intact', (format) => {
-  const position = { form: { format, pretty: false }, depth: 1, prefix: '' };
+  const position = new Position({ format, pretty: false });
   const leaves = Array.from({ length: 600 }, (_, n): Leaf => [`/${nameOf(n)}`, TEXT]);
   const listing = finished(Listing.render(leaves, position, []));
   expect(listing.bytes).toBeGreaterThan(BUFFER_BYTES);

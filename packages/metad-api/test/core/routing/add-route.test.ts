@@ -9,7 +9,7 @@ import { streamText } from 'hono/streaming';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { addRoute } from '../../../src/core/routing/add-route.ts';
-import { answerOf, needs, respond } from '../../../src/index.ts';
+import { answerOf, needs, respond } from '../../../src/internal.ts';
 import { listening } from '../../support/listening.ts';
 import { TestNode } from '../../support/test-node.ts';
 

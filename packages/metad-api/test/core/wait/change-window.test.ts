@@ -1,4 +1,5 @@
-import { isAtOrBelow, version } from '@metad/kv-store';
+import { version } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ChangeWindow, type NamedChange } from '../../../src/core/wait/change-window.ts';

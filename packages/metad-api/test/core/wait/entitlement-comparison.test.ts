@@ -1,4 +1,4 @@
-import { StateView } from '@metad/kv-store';
+import { StateView } from '@metad/kv-store/internal';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/wait-for.ts';
 import { Held, JSON_TYPE, NOT_FOUND, settle, TestNode } from '../../support/test-node.ts';

@@ -1,7 +1,14 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { Budget, type Checked, type Problem, type Share } from '@metad/metad-api';
-import { type BudgetAccount, type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
+import {
+  Budget,
+  type BudgetAccount,
+  type BudgetAccounts,
+  budgetAccountAt,
+  type Checked,
+  type Problem,
+  type Share,
+} from '@metad/metad-api/internal';
 import { SocketTable } from './socket-table.ts';
 
 /** The fraction of a port's connections that is reserved for refused clients, so that they can be sent the reason. */

@@ -1,5 +1,6 @@
 import type { RequestListener } from 'node:http';
-import type { Identity, Replica } from '@metad/metad-api';
+import type { Replica } from '@metad/metad-api';
+import type { Identity } from '@metad/metad-api/internal';
 import { tellProblem } from './refusals.ts';
 
 const SERVED = /^\/(?:health|ready|current|metrics)(?:\?|$)/;

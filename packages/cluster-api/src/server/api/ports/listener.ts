@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { continueOnRead } from '@metad/metad-api';
+import { continueOnRead } from '@metad/metad-api/internal';
 import type { ListenAddress } from '../../../common/values/address.ts';
 import type { NodeLimits } from '../../config/node-config.ts';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';

@@ -1,13 +1,14 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import type { RequestReport } from '@metad/metad-api';
 import {
   type BudgetsInUse,
   type BudgetUse,
   isHeldRoute,
+  MALFORMED_ROUTE,
   type ReadsWithoutToken,
-  type RequestReport,
   type TransfersInUse,
-} from '@metad/metad-api';
-import { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from '@metad/metad-api/internal';
+  UNREGISTERED_ROUTE,
+} from '@metad/metad-api/internal';
 import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';

@@ -6,8 +6,15 @@ import {
   STATUS_CODES,
 } from 'node:http';
 import type { Socket } from 'node:net';
-import { dropRest, headersOf, type Problem, STATUS_OF, unavailable } from '@metad/metad-api';
-import { headerOf, resetConnection } from '@metad/metad-api/internal';
+import {
+  dropRest,
+  headerOf,
+  headersOf,
+  type Problem,
+  resetConnection,
+  STATUS_OF,
+  unavailable,
+} from '@metad/metad-api/internal';
 import { describeStartObstacle } from '../../process/vitals.ts';
 
 // Responses that a port gives before a request reaches an app: to malformed requests, on refused connections, and while

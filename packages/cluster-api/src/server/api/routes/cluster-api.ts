@@ -1,6 +1,7 @@
 import type { RequestListener } from 'node:http';
-import { isFull, StoreError } from '@metad/kv-store';
-import { type Result, Transfers } from '@metad/metad-api';
+import { StoreError } from '@metad/kv-store';
+import { isFull } from '@metad/kv-store/internal';
+import { type Result, Transfers } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
 import { GUARDED_PORTS } from '../../config/exposures.ts';
 import type { NodeConfig } from '../../config/node-config.ts';

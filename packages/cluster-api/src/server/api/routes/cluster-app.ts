@@ -1,19 +1,21 @@
 import type { RequestListener } from 'node:http';
+import type { AuditEntry, RequestReport } from '@metad/metad-api';
 import {
-  type AuditEntry,
+  addRoute,
   createGuard,
   createPortApp,
+  HEALTH,
   nodeListener,
   Observer,
   type PortApp,
   type PortOptions,
-  type RequestReport,
   respond,
+  servingOf,
   storedCredentials,
   type Transfers,
+  UP,
   unavailable,
-} from '@metad/metad-api';
-import { addRoute, HEALTH, servingOf, UP } from '@metad/metad-api/internal';
+} from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.ts';

@@ -1,4 +1,4 @@
-import { type Result, unavailable } from '@metad/metad-api';
+import { type Result, unavailable } from '@metad/metad-api/internal';
 import { isVoter, type NodeId } from '@metad/raft-core';
 import { DAMAGED } from '../../node/consensus/node-state.ts';
 import type { StatusParts } from './node-status.ts';

@@ -1,22 +1,20 @@
 import type { RequestListener } from 'node:http';
-import { isIdempotencyKey } from '@metad/kv-store';
+import { isIdempotencyKey } from '@metad/kv-store/internal';
 import {
   type Answer,
+  accountOfPeer,
   checkDocument,
+  FEW_VALUES,
   findLack,
   type Identity,
-  type PortOptions,
-  type Problem,
-  STATUS_OF,
-} from '@metad/metad-api';
-import {
-  accountOfPeer,
-  FEW_VALUES,
   INTERNAL_ERROR,
   isShedWrite,
   NodeExchange,
+  type PortOptions,
+  type Problem,
   parseJson,
   readBody,
+  STATUS_OF,
   withdrawalBetween,
 } from '@metad/metad-api/internal';
 import { type KvDeps, WRITE, writeKey } from './kv-routes.ts';

@@ -1,8 +1,7 @@
 import type { Setting } from '@metad/kv-store';
 import { INVITATION_USES_SETTING, readInvitationUses, type SettingsReader } from '@metad/kv-store/internal';
-import { badRequest, type Problem, type Result, unavailable } from '@metad/metad-api';
 import type { Invitation } from '@metad/metad-api/client';
-import { readExpiry } from '@metad/metad-api/internal';
+import { badRequest, type Problem, type Result, readExpiry, unavailable } from '@metad/metad-api/internal';
 import { formatInvitation } from '../../invitations/invitation-text.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../../invitations/key-pair.ts';
 import { problemOf } from '../../node/calls/problem.ts';

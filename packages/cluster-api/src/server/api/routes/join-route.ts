@@ -1,13 +1,14 @@
 import { createRoute } from '@hono/zod-openapi';
 import {
+  addRoute,
   checkDocument,
   createGuard,
   type PortApp,
   type Problem,
+  parseJson,
   type Result,
   respond,
-} from '@metad/metad-api';
-import { addRoute, parseJson } from '@metad/metad-api/internal';
+} from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { JOIN, JOINED } from '../../node/membership/join-loop.ts';
 import {

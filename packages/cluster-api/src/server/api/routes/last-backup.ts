@@ -1,13 +1,13 @@
-import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
+import { encodeCommand, writeOf } from '@metad/kv-store';
 import {
   BACKUP_SETTING,
   type BackupCommand,
   MAX_BACKUP_PLACES,
   readBackupPlaces,
+  type StateView,
 } from '@metad/kv-store/internal';
-import type { Result } from '@metad/metad-api';
 import type { BackupPlace, BackupRecord, LastBackup } from '@metad/metad-api/client';
-import { REPLAYED } from '@metad/metad-api/internal';
+import { REPLAYED, type Result } from '@metad/metad-api/internal';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import { problemOf } from '../../node/calls/problem.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';

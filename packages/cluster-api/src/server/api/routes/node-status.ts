@@ -1,6 +1,5 @@
 import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
-import { storedCredentials } from '@metad/metad-api';
-import { servingOf } from '@metad/metad-api/internal';
+import { servingOf, storedCredentials } from '@metad/metad-api/internal';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { findExposures } from '../../config/exposures.ts';

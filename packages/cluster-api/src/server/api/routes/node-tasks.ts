@@ -1,5 +1,5 @@
 import { type SnapshotManifest, StoreError } from '@metad/kv-store';
-import { type Result, unavailable } from '@metad/metad-api';
+import { type Result, unavailable } from '@metad/metad-api/internal';
 import { type NodeId, unreachable } from '@metad/raft-core';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import type { MovedMembers } from '../../node/calls/moved-members.ts';

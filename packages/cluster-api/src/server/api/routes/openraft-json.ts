@@ -5,9 +5,10 @@ import {
   headersOf,
   type Problem,
   type ProblemForm,
+  response,
+  type ShapeOf,
   STATUS_OF,
-} from '@metad/metad-api';
-import { response, type ShapeOf } from '@metad/metad-api/internal';
+} from '@metad/metad-api/internal';
 import type { LogId, Membership, NodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import type { CallOutcome } from '../../peers/wire/call.ts';

@@ -1,11 +1,15 @@
 import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
-import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
 import type { BackupRecord, PlaceOfBackup } from '@metad/metad-api/client';
 import {
   addRoute,
+  CONSISTENCY,
   FEW_VALUES,
   jsonBody,
+  needs,
+  type PortApp,
   queryOf,
+  type Result,
+  respond,
   response,
   type SchemaOf,
   type ShapeOf,

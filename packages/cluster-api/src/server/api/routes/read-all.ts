@@ -1,4 +1,5 @@
-import type { StateCursor, StateDatabase, StateView, Version } from '@metad/kv-store';
+import type { StateCursor, StateDatabase, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 
 /** Maximum number of rows to read at once. This blocks the consensus thread for about a millisecond. */
 const MAX_PAGE_ROWS = 512;

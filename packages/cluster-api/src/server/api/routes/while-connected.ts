@@ -1,7 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import type { Result } from '@metad/metad-api';
-import { CLIENT_GONE, type PortContext } from '@metad/metad-api/internal';
+import { CLIENT_GONE, type PortContext, type Result } from '@metad/metad-api/internal';
 
 /** Every response begins with these bytes. */
 const PROTOCOL = 'HTTP/1.1';

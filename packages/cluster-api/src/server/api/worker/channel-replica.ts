@@ -5,21 +5,19 @@ import {
   type StateCursor,
   type StateDatabase,
   type StateSource,
-  type StateView,
   type Version,
   version,
   type WriteCommand,
 } from '@metad/kv-store';
-import type { PreviewOptions } from '@metad/kv-store/internal';
+import type { PreviewOptions, StateView } from '@metad/kv-store/internal';
 import type {
   BarrierOutcome,
   PreviewOutcome,
   ProposeOutcome,
   Replica,
   ReplicaStatus,
-  Result,
 } from '@metad/metad-api';
-import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, Result, SigningRequest } from '@metad/metad-api/internal';
 import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';

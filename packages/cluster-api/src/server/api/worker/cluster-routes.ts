@@ -1,12 +1,14 @@
 import { createRoute } from '@hono/zod-openapi';
-import { needs, type PortApp, respond } from '@metad/metad-api';
 import type { PlaceOfBackup } from '@metad/metad-api/client';
 import {
   addRoute,
   FEW_VALUES,
   jsonBody,
+  needs,
+  type PortApp,
   queryOf,
   requestKeyOf,
+  respond,
   response,
   type SchemaOf,
   type ShapeOf,

@@ -2,9 +2,19 @@ import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, loadavg, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRoute } from '@hono/zod-openapi';
-import { needs, type PortApp, type Result, respond, unavailable } from '@metad/metad-api';
 import type { NodeDiagnostics, ThreadDiagnostics } from '@metad/metad-api/client';
-import { addRoute, FEW_VALUES, jsonBody, response, type ShapeOf } from '@metad/metad-api/internal';
+import {
+  addRoute,
+  FEW_VALUES,
+  jsonBody,
+  needs,
+  type PortApp,
+  type Result,
+  respond,
+  response,
+  type ShapeOf,
+  unavailable,
+} from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { PROFILE_MS } from '../../../common/values/values.ts';

@@ -1,5 +1,6 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
-import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
+import { type AppliedBatch, StoreError, type Version, type WriteResult } from '@metad/kv-store';
+import { startWorker } from '@metad/kv-store/internal';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
 import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';

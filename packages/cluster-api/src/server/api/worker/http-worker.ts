@@ -1,8 +1,9 @@
 import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
-import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
-import { createMetadApps, findServingProblem, type MetadApps } from '@metad/metad-api';
-import { type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
+import { StateDatabase, StoreError } from '@metad/kv-store';
+import { isFull } from '@metad/kv-store/internal';
+import { createMetadApps, type MetadApps } from '@metad/metad-api';
+import { type BudgetAccounts, budgetAccountAt, findServingProblem } from '@metad/metad-api/internal';
 import { saveCompiledCode } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { cacheSizes } from '../../config/cache-sizes.ts';

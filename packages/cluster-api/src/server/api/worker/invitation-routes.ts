@@ -1,24 +1,22 @@
 import { createRoute } from '@hono/zod-openapi';
-import {
-  authorOf,
-  needs,
-  type PortApp,
-  type Replica,
-  type Result,
-  respond,
-  unavailable,
-} from '@metad/metad-api';
+import type { Replica } from '@metad/metad-api';
 import type { Invitation, InvitationTerms, NewInvitation } from '@metad/metad-api/client';
 import {
   addRoute,
+  authorOf,
   FEW_VALUES,
   jsonBody,
+  needs,
+  type PortApp,
   type RequestVariables,
+  type Result,
   readDuration,
   readExpiry,
   requestKeyOf,
+  respond,
   response,
   type ShapeOf,
+  unavailable,
   WRITE_HEADERS,
 } from '@metad/metad-api/internal';
 import { z } from 'zod';

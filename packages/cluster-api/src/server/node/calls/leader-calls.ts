@@ -1,15 +1,12 @@
+import type { Command, WriteCommand } from '@metad/kv-store';
 import {
-  type Command,
   CommandFormatError,
   decodeCommand,
-  stampWrite,
-  type WriteCommand,
-} from '@metad/kv-store';
-import {
   idempotencyKeyOf,
   isDecodable,
   isSlowToDecode,
   MIN_FEATURE_LEVEL,
+  stampWrite,
   tagOf,
 } from '@metad/kv-store/internal';
 import { WriteQueue } from '@metad/metad-api/internal';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isFull, type Store } from '@metad/kv-store';
-import type { PreviewOptions } from '@metad/kv-store/internal';
+import type { Store } from '@metad/kv-store';
+import { isFull, type PreviewOptions } from '@metad/kv-store/internal';
 import type { PreviewOutcome } from '@metad/metad-api';
 import { shedWrite } from '@metad/metad-api/internal';
 import { reasonOf } from '../../../common/process/reason.ts';

@@ -1,5 +1,4 @@
-import { type Problem, unknownOutcome } from '@metad/metad-api';
-import { shedWrite } from '@metad/metad-api/internal';
+import { type Problem, shedWrite, unknownOutcome } from '@metad/metad-api/internal';
 import { unreachable } from '@metad/raft-core';
 import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
 

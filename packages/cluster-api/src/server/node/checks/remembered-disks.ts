@@ -1,4 +1,5 @@
-import { type LogStore, type PeerDisk, unlessFull } from '@metad/kv-store';
+import type { LogStore } from '@metad/kv-store';
+import { type PeerDisk, unlessFull } from '@metad/kv-store/internal';
 import {
   type DiskMark,
   hasForgotten,

@@ -1,4 +1,5 @@
-import { isFull, type StoreError, type WriteResult } from '@metad/kv-store';
+import type { StoreError, WriteResult } from '@metad/kv-store';
+import { isFull } from '@metad/kv-store/internal';
 import {
   assert,
   type Entry,

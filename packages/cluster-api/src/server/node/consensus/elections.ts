@@ -1,4 +1,4 @@
-import { FIRST_COMMANDS } from '@metad/kv-store';
+import { FIRST_COMMANDS } from '@metad/kv-store/internal';
 import {
   FirstElection,
   type Membership,

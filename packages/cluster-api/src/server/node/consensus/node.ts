@@ -1,4 +1,5 @@
-import { type AppliedBatch, decodeCommand, type Version, type WriteResult } from '@metad/kv-store';
+import type { AppliedBatch, Version, WriteResult } from '@metad/kv-store';
+import { decodeCommand } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   type InstallSnapshot,

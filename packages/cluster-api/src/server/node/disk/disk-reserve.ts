@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
-import { type Store, unlessFull } from '@metad/kv-store';
-import type { FileSpace } from '@metad/kv-store/internal';
+import type { Store } from '@metad/kv-store';
+import { type FileSpace, unlessFull } from '@metad/kv-store/internal';
 import { ReserveFile } from './reserve-file.ts';
 
 /** The free space on a node's disk when it was last checked. */

@@ -11,7 +11,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { isFull, namingFile, StoreError, unlessFull } from '@metad/kv-store';
+import { StoreError } from '@metad/kv-store';
+import { isFull, namingFile, unlessFull } from '@metad/kv-store/internal';
 import type { Logger } from 'pino';
 import { noteStartObstacle } from '../../process/vitals.ts';
 

@@ -1,4 +1,5 @@
-import type { FoundingProposal, NodeIdentity } from '@metad/kv-store';
+import type { NodeIdentity } from '@metad/kv-store';
+import type { FoundingProposal } from '@metad/kv-store/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 import type { IdentifyOutcome } from '../../peers/transport.ts';

@@ -1,4 +1,4 @@
-import type { FoundingProposal } from '@metad/kv-store';
+import type { FoundingProposal } from '@metad/kv-store/internal';
 import { type Membership, majority, type NodeId, type NodeRecord } from '@metad/raft-core';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 

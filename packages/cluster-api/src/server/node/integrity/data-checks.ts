@@ -1,5 +1,5 @@
-import { type SnapshotManifest, type SnapshotStore, type Store, StoreError } from '@metad/kv-store';
-import { RowHasher } from '@metad/kv-store/internal';
+import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
+import { RowHasher, type SnapshotStore } from '@metad/kv-store/internal';
 import type { Comparison, LastRepair } from '@metad/metad-api/client';
 import type { LogIndex, NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { unlessFull } from '@metad/kv-store';
+import { unlessFull } from '@metad/kv-store/internal';
 import type { InvitedLearner } from '@metad/metad-api/client';
 import { isVoter, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';

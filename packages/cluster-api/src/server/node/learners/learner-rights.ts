@@ -1,5 +1,5 @@
-import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
-import type { ReportCommand } from '@metad/kv-store/internal';
+import { encodeCommand, writeOf } from '@metad/kv-store';
+import type { ReportCommand, StateView } from '@metad/kv-store/internal';
 import { isStoredReport, readReporter, type SigningRequest } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, type Message, type NodeId } from '@metad/raft-core';
 import type { LinkHandlers } from '../../peers/link.ts';

@@ -1,4 +1,5 @@
-import { type ContentCommand, encodeCommand, type StateView, writeOf } from '@metad/kv-store';
+import { type ContentCommand, encodeCommand, writeOf } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { LogId, StoredMembership } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 

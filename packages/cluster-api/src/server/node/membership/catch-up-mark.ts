@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { namingFile, type Store, unlessFull } from '@metad/kv-store';
-import { removeDurably, writeDurably } from '@metad/kv-store/internal';
+import type { Store } from '@metad/kv-store';
+import { namingFile, removeDurably, unlessFull, writeDurably } from '@metad/kv-store/internal';
 import { voters } from '@metad/raft-core';
 import { logIdText, readLogIdText } from '../../peers/handshake/peer-identity.ts';
 import type { TaskGroup } from '../../process/task-group.ts';

@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
+import { type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
 import {
   BACKUP_PLACE_SETTING,
   BACKUP_SETTING,
   KEPT_SESSIONS_LEVEL,
+  restoreBackup,
   restoredIssuerSettings,
   writeDurably,
 } from '@metad/kv-store/internal';

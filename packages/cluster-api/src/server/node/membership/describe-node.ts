@@ -1,4 +1,5 @@
-import { type NodeIdentity, readIdentity } from '@metad/kv-store';
+import type { NodeIdentity } from '@metad/kv-store';
+import { readIdentity } from '@metad/kv-store/internal';
 import { formatAddress, localAddress } from '../../../common/values/address.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsMode } from '../../config/tls.ts';

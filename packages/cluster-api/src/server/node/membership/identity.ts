@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import type { FoundingProposal, NodeIdentity, Store } from '@metad/kv-store';
+import type { NodeIdentity, Store } from '@metad/kv-store';
+import type { FoundingProposal } from '@metad/kv-store/internal';
 import { EMPTY_MEMBERSHIP, type Membership, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { NodeConfig, Start } from '../../config/node-config.ts';

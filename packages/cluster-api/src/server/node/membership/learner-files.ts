@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { namingFile, StoreError, unlessFull } from '@metad/kv-store';
-import { createDirectory, writeDurably } from '@metad/kv-store/internal';
+import { StoreError } from '@metad/kv-store';
+import { createDirectory, namingFile, unlessFull, writeDurably } from '@metad/kv-store/internal';
 import { LEARNER_KEY_FILE } from '../../config/invited-start.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Invitation } from '../../invitations/invitation-text.ts';

@@ -1,15 +1,19 @@
 import type { Version } from '@metad/kv-store';
 import { type KeySet, readKeySet, type SigningAlgorithm, type SigningKey } from '@metad/kv-store/internal';
-import { type Checked, ok, type Replica, refuse, unavailable } from '@metad/metad-api';
+import type { Replica } from '@metad/metad-api';
 import {
+  type Checked,
   clusterTimeOf,
   keyLeadTimeMs,
   keysInSigningOrder,
+  ok,
   readTokenClaims,
+  refuse,
   type SigningRequest,
   spacedBarriers,
   type TokenClaims,
   type TokenSigner,
+  unavailable,
 } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
 import { MetricRegistry } from '../metrics/metric-registry.ts';

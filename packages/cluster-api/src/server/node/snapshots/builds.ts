@@ -1,11 +1,5 @@
-import {
-  type SnapshotManifest,
-  type SnapshotReader,
-  type SnapshotStore,
-  type StateMachine,
-  type Store,
-  StoreError,
-} from '@metad/kv-store';
+import { type SnapshotManifest, type StateMachine, type Store, StoreError } from '@metad/kv-store';
+import type { SnapshotReader, SnapshotStore } from '@metad/kv-store/internal';
 import type { LogIndex, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';

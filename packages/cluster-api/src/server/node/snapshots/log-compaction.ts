@@ -1,4 +1,5 @@
-import type { LogStore, SnapshotStore, StateMachine } from '@metad/kv-store';
+import type { LogStore, StateMachine } from '@metad/kv-store';
+import type { SnapshotStore } from '@metad/kv-store/internal';
 import { type LogIndex, logIndex, type RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SnapshotSettings } from '../../config/node-config.ts';

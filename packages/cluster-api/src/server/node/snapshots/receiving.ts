@@ -1,10 +1,5 @@
-import {
-  type SnapshotManifest,
-  type SnapshotOffer,
-  type SnapshotReceiver,
-  type SnapshotStore,
-  StoreError,
-} from '@metad/kv-store';
+import { type SnapshotManifest, StoreError } from '@metad/kv-store';
+import type { SnapshotOffer, SnapshotReceiver, SnapshotStore } from '@metad/kv-store/internal';
 import type { InstallSnapshot, LogIndex, NodeId, RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';

@@ -1,4 +1,4 @@
-import { markHandled, type SnapshotReader } from '@metad/kv-store';
+import { markHandled, type SnapshotReader } from '@metad/kv-store/internal';
 import type { InstallSnapshot } from '@metad/raft-core';
 import type { SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';

@@ -1,4 +1,4 @@
-import { decodeProposal, encodeProposal, type FoundingProposal } from '@metad/kv-store';
+import { decodeProposal, encodeProposal, type FoundingProposal } from '@metad/kv-store/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store/internal';
 import { type LogId, logIndex, type NodeId, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { KEY } from '../../invitations/key-pair.ts';
 import { decodeFoundingView, encodeFoundingView, type FoundingView } from './founding-view.ts';

@@ -1,4 +1,4 @@
-import { LAST_FEATURE_LEVEL } from '@metad/kv-store';
+import { LAST_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from '../../invitations/key-pair.ts';
 import { SIGNED_VOTER_LIST } from '../../invitations/voter-list.ts';

@@ -1,6 +1,5 @@
 import { SIGNING_ALGORITHMS, WireError, type WireReader } from '@metad/kv-store/internal';
-import type { Checked } from '@metad/metad-api';
-import type { SigningRequest } from '@metad/metad-api/internal';
+import type { Checked, SigningRequest } from '@metad/metad-api/internal';
 
 // A node without a signing key asks a voter to sign an identity token: a JWT with which a guest proves who it is. It
 // sends the client's address, the id of the address lease (which is new each time that the address is assigned), and

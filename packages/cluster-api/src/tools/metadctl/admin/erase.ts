@@ -1,5 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store';
-import { dataPathOf } from '@metad/kv-store/internal';
+import { dataPathOf, isAtOrBelow } from '@metad/kv-store/internal';
 import type { ErasePreview } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';

@@ -1,5 +1,4 @@
-import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
-import { profilePathOf } from '@metad/kv-store/internal';
+import { isAtOrBelow, parentOf, profilePathOf, ROOT } from '@metad/kv-store/internal';
 import type {
   ManagedHost,
   ManagedNetwork,

@@ -1,5 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store';
-import { allNetworksOf, dataPathOf, mayBeEnrolledName } from '@metad/kv-store/internal';
+import { allNetworksOf, dataPathOf, isAtOrBelow, mayBeEnrolledName } from '@metad/kv-store/internal';
 import { plural, printable } from '../../shared/text.ts';
 import { isForbidden, matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';

@@ -1,4 +1,4 @@
-import { parentOf } from '@metad/kv-store';
+import { parentOf } from '@metad/kv-store/internal';
 import { matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';

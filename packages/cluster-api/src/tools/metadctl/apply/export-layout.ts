@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { segmentsOf } from '@metad/kv-store';
+import { segmentsOf } from '@metad/kv-store/internal';
 import {
   ALLOW,
   addressMembers,

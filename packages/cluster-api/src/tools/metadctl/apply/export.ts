@@ -1,8 +1,8 @@
 import { existsSync, lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ROOT } from '@metad/kv-store';
 import {
   createDirectory,
+  ROOT,
   removeDurably,
   syncDirectory,
   syncFileAsync,

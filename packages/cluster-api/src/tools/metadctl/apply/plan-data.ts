@@ -1,4 +1,4 @@
-import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import type { BatchCondition, HiddenValues } from '@metad/metad-api/client';
 import { type Difference, dataDifference } from '../../shared/differences.ts';
 import { branchesAbove } from '../../shared/files/tree.ts';

@@ -1,4 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { PROFILES, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { NetworkSettings } from '@metad/metad-api/client';
 import { enrollmentProfilesOf } from '../../shared/hosts/held-networks.ts';

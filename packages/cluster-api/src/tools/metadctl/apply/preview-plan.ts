@@ -1,4 +1,4 @@
-import { isAtOrBelow, markHandled } from '@metad/kv-store';
+import { isAtOrBelow, markHandled } from '@metad/kv-store/internal';
 import { profileNameOf } from '@metad/kv-store/internal/host-model';
 import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';

@@ -1,8 +1,7 @@
 import { createReadStream, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildSnapshot, isFull } from '@metad/kv-store';
-import { replayDirectory, type Survivor } from '@metad/kv-store/internal';
+import { buildSnapshot, isFull, replayDirectory, type Survivor } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { readQuarantineCause } from '../../../server/for-tools.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { type SnapshotManifest, StateDatabase, type StateView } from '@metad/kv-store';
+import { type SnapshotManifest, StateDatabase } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { LogId, Membership } from '@metad/raft-core';
 
 // Describes the content of a backup or a data directory, for the output of `backup` and `verify`. Three hashes appear

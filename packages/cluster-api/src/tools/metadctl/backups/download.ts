@@ -1,7 +1,8 @@
 import { open, rm } from 'node:fs/promises';
 import { addAbortSignal, pipeline, type Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
+import type { SnapshotManifest } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatBytes } from '../../shared/text.ts';

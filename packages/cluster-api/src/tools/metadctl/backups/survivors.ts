@@ -1,7 +1,7 @@
 import { copyFileSync, createReadStream } from 'node:fs';
 import { join } from 'node:path';
-import { namingFile, StoreError, verifyBackup } from '@metad/kv-store';
-import { readSurvivor, type Survivor } from '@metad/kv-store/internal';
+import { StoreError } from '@metad/kv-store';
+import { namingFile, readSurvivor, type Survivor, verifyBackup } from '@metad/kv-store/internal';
 import { withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { isStream } from '../../../common/backup-streams/descriptors.ts';
 import { reasonOf } from '../../../common/process/reason.ts';

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs';
-import { StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
-import { hashState } from '@metad/kv-store/internal';
+import { StoreError } from '@metad/kv-store';
+import { hashState, verifyBackup, verifyDataDirectory } from '@metad/kv-store/internal';
 import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../../server/for-tools.ts';

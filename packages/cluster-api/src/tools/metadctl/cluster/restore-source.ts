@@ -1,6 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type SnapshotManifest, StateDatabase, verifyBackup } from '@metad/kv-store';
+import { type SnapshotManifest, StateDatabase } from '@metad/kv-store';
+import { verifyBackup } from '@metad/kv-store/internal';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { ago, printable, shortTime } from '../../shared/text.ts';
 import { timeInName } from '../backups/catalogue.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import { FileError } from '../../../common/files/file-error.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isHostName } from '../framework/argument-parsers.ts';

@@ -1,4 +1,4 @@
-import { isAtOrBelow, parentOf } from '@metad/kv-store';
+import { isAtOrBelow, parentOf } from '@metad/kv-store/internal';
 import type { BatchOperation } from '@metad/metad-api/client';
 import { type Difference, dataDifference } from '../../shared/differences.ts';
 import type { Leaves } from '../../shared/files/leaves.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { Leaves } from '../../shared/files/leaves.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import type { Diff, DiffQuery, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { differencesIn } from '../../shared/differences.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { readUserText } from '../../../common/files/user-file.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@metad/kv-store';
+import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@metad/kv-store/internal';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import type { Values } from '../../shared/values.ts';

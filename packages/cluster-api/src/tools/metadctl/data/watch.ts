@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import type { MetadataState, MetadataValue, WatchFailure } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';

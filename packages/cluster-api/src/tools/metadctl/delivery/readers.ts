@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import type { Reader } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';

@@ -1,4 +1,4 @@
-import { parentOf } from '@metad/kv-store';
+import { parentOf } from '@metad/kv-store/internal';
 import { profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, NetworkSettings } from '@metad/metad-api/client';
 import { Leaves } from '../../shared/files/leaves.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath, ROOT } from '@metad/kv-store';
+import { canonicalPath, ROOT } from '@metad/kv-store/internal';
 import {
   ALLOW,
   BOOT_FILES,

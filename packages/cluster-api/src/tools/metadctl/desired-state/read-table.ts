@@ -1,5 +1,4 @@
-import { ROOT } from '@metad/kv-store';
-import { byKind, dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
+import { byKind, dataPathOf, MAX_HOST_ADDRESSES, ROOT } from '@metad/kv-store/internal';
 import { canonicalIpClient } from '@metad/metad-api/internal';
 import { FileError } from '../../../common/files/file-error.ts';
 import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';

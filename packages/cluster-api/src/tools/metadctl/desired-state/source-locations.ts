@@ -1,4 +1,4 @@
-import { segmentsOf } from '@metad/kv-store';
+import { segmentsOf } from '@metad/kv-store/internal';
 import type { Leaves } from '../../shared/files/leaves.ts';
 import type { Parsed } from '../../shared/files/tree.ts';
 import { CommandError } from '../framework/command-error.ts';

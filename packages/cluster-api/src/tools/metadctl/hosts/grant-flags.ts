@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 

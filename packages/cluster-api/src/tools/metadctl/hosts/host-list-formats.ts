@@ -1,5 +1,4 @@
-import { segmentsOf } from '@metad/kv-store';
-import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, segmentsOf } from '@metad/kv-store/internal';
 import { stringify } from 'csv-stringify/sync';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { escapeFormula } from '../../shared/spreadsheet-cells.ts';

@@ -1,5 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { canonicalPath, networkNameOf } from '@metad/kv-store/internal';
 import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
 import { guestNameOf, REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';

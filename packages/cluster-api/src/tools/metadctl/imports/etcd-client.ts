@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { ROOT } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { showProgress } from '../framework/progress.ts';

@@ -1,4 +1,4 @@
-import { ROOT } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import { NETWORK_NAME } from '@metad/metad-api/internal';
 import { plural } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';

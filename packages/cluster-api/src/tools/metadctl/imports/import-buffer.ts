@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { canonicalPath, ROOT, segmentsOf } from '@metad/kv-store';
-import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import { canonicalPath, DEFAULT_NETWORK, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import type { AccessRule } from '@metad/metad-api/client';
 import { canonicalIpClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';

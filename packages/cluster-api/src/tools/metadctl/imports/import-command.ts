@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store';
+import { canonicalPath } from '@metad/kv-store/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
 import { size } from '../../../common/values/values.ts';

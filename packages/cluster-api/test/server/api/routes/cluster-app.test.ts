@@ -1,16 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  decodeCommand,
-  encodeCommand as encode,
-  StateDatabase,
-  Store,
-  version,
-  writeOf,
-} from '@metad/kv-store';
+import { encodeCommand as encode, StateDatabase, Store, version, writeOf } from '@metad/kv-store';
+import { decodeCommand } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
-import { Transfers } from '@metad/metad-api';
+import { Transfers } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {

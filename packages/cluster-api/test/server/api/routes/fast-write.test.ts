@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StateDatabase, Store, version, type WriteResult } from '@metad/kv-store';
-import { continueOnRead, Transfers } from '@metad/metad-api';
+import { continueOnRead, Transfers } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { createClusterApp } from '../../../../src/server/api/routes/cluster-app.ts';

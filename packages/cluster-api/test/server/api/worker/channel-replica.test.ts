@@ -6,13 +6,13 @@ import {
   type AppliedBatch,
   type Change,
   type Command,
-  decodeCommand,
   encodeCommand,
   StateDatabase,
   Store,
   version,
   writeOf,
 } from '@metad/kv-store';
+import { decodeCommand } from '@metad/kv-store/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { AppliedVersion } from '../../../../src/server/api/worker/applied-version.ts';

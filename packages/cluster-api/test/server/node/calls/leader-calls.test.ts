@@ -1,5 +1,5 @@
-import { type Command, decodeCommand, encodeCommand, StateDatabase, version, writeOf } from '@metad/kv-store';
-import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { type Command, encodeCommand, StateDatabase, version, writeOf } from '@metad/kv-store';
+import { decodeCommand, MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { LeaderCalls, type LeaderCallsOptions } from '../../../../src/server/node/calls/leader-calls.ts';

@@ -1,4 +1,4 @@
-import type { PeerDisks } from '@metad/kv-store';
+import type { PeerDisks } from '@metad/kv-store/internal';
 import { logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, expect, test, vi } from 'vitest';
 import { RememberedDisks } from '../../../../src/server/node/checks/remembered-disks.ts';

@@ -1,4 +1,4 @@
-import { decodeCommand } from '@metad/kv-store';
+import { decodeCommand } from '@metad/kv-store/internal';
 import { logIndex, type NodeId, nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';

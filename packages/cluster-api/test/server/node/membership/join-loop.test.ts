@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { version } from '@metad/kv-store';
-import { ADMIN, createPortApp, Observer, Transfers } from '@metad/metad-api';
+import { ADMIN, createPortApp, Observer, Transfers } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, logIndex, nodeId, term } from '@metad/raft-core';
 import pino from 'pino';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';

@@ -1,4 +1,4 @@
-import type { SnapshotReader } from '@metad/kv-store';
+import type { SnapshotReader } from '@metad/kv-store/internal';
 import {
   type LogIndex,
   logIndex,

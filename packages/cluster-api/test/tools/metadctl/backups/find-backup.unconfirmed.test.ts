@@ -2,7 +2,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { buildSnapshot, encodeCommand, Store } from '@metad/kv-store';
+import { encodeCommand, Store } from '@metad/kv-store';
+import { buildSnapshot } from '@metad/kv-store/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { backupNameOf, markerOf } from '../../../../src/tools/metadctl/backups/catalogue.ts';

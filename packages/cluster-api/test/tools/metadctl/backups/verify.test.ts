@@ -2,7 +2,8 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildSnapshot, encodeCommand, Store, writeOf } from '@metad/kv-store';
+import { encodeCommand, Store, writeOf } from '@metad/kv-store';
+import { buildSnapshot } from '@metad/kv-store/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { verify } from '../../../../src/tools/metadctl/backups/verify.ts';

@@ -1,5 +1,5 @@
-import { type Leaf, ROOT, type StateView, type Version } from '@metad/kv-store';
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import type { Leaf, Version } from '@metad/kv-store';
+import { HOSTS_LEVEL, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ProblemBody } from '../../../client/problem-details.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';

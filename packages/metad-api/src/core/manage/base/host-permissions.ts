@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type ContentCommand, ROOT, type StateView } from '@metad/kv-store';
+import type { ContentCommand } from '@metad/kv-store';
 import {
   bootPathOf,
   fileOwnerOf,
@@ -10,6 +10,8 @@ import {
   profilePathOf,
   type RecordKind,
   type RegistryCommand,
+  ROOT,
+  type StateView,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { HOST_MEMBERS } from '../../../client/host-members.ts';

@@ -1,14 +1,12 @@
+import type { ContentCommand, HistoryChange, Operations, Precondition, Version } from '@metad/kv-store';
 import {
-  type ContentCommand,
-  type HistoryChange,
+  isAdminCommand,
+  isRecordKind,
+  isRegistryCommand,
   isUndo,
-  type Operations,
-  type Precondition,
   ROOT,
   type StateView,
-  type Version,
-} from '@metad/kv-store';
-import { isAdminCommand, isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';

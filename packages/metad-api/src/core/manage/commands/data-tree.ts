@@ -1,4 +1,5 @@
-import { joinPath, type Leaf, ROOT } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { joinPath, ROOT } from '@metad/kv-store/internal';
 import {
   badRequest,
   type Checked,

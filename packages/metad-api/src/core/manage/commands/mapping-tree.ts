@@ -1,5 +1,12 @@
-import { canonicalPath, joinPath, type Leaf, ROOT, segmentsOf } from '@metad/kv-store';
-import { DEFAULT_NETWORK, networkPath } from '@metad/kv-store/internal';
+import type { Leaf } from '@metad/kv-store';
+import {
+  canonicalPath,
+  DEFAULT_NETWORK,
+  joinPath,
+  networkPath,
+  ROOT,
+  segmentsOf,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Mapping } from '../../../client/managed-records.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';

@@ -1,4 +1,5 @@
-import { type ContentCommand, joinPath, type Leaf, ROOT, type TreeName } from '@metad/kv-store';
+import type { ContentCommand, Leaf, TreeName } from '@metad/kv-store';
+import { joinPath, ROOT } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import type { PathLimits } from '../../http/target.ts';
 import type { JsonValue } from '../../routing/json-body.ts';

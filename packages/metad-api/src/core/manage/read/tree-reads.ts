@@ -1,15 +1,15 @@
+import { type Leaf, type TreeName, type Version, version as versionOf } from '@metad/kv-store';
 import {
   canonicalPath,
+  coveringNetworkOf,
+  hasLayers,
   isAtOrBelow,
-  type Leaf,
+  networkAt,
   ROOT,
   type StateView,
   segmentsOf,
-  type TreeName,
-  type Version,
-  version as versionOf,
-} from '@metad/kv-store';
-import { coveringNetworkOf, hasLayers, networkAt, targetsOf } from '@metad/kv-store/internal';
+  targetsOf,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Answer } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';

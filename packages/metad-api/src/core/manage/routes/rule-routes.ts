@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { ROOT, type StateView, type Version } from '@metad/kv-store';
-import { coveringNetworkOf, DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import type { Version } from '@metad/kv-store';
+import { coveringNetworkOf, DEFAULT_NETWORK, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { RuleSets as ClientRuleSets } from '../../../client/documents.ts';
 import { answerOf } from '../../http/answer.ts';

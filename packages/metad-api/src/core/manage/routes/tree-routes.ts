@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type ContentCommand, ROOT, segmentsOf } from '@metad/kv-store';
+import type { ContentCommand } from '@metad/kv-store';
+import { ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type Checked, ok } from '../../http/problem.ts';
 import { addRoute } from '../../routing/add-route.ts';

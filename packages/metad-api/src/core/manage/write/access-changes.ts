@@ -1,5 +1,5 @@
-import type { Operations, StateView, Version } from '@metad/kv-store';
-import type { AccessChange } from '@metad/kv-store/internal';
+import type { Operations, Version } from '@metad/kv-store';
+import type { AccessChange, StateView } from '@metad/kv-store/internal';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
 

@@ -1,4 +1,5 @@
-import { type Operations, type Precondition, segmentsOf, version } from '@metad/kv-store';
+import { type Operations, type Precondition, version } from '@metad/kv-store';
+import { segmentsOf } from '@metad/kv-store/internal';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { readEtags } from '../../http/etag.ts';

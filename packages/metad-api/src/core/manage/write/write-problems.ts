@@ -1,13 +1,5 @@
-import {
-  isUndo,
-  type Obstacle,
-  type Operations,
-  type Precondition,
-  type StateSource,
-  type StateView,
-  type Version,
-} from '@metad/kv-store';
-import { dataPathOfCondition } from '@metad/kv-store/internal';
+import type { Obstacle, Operations, Precondition, StateSource, Version } from '@metad/kv-store';
+import { dataPathOfCondition, isUndo, type StateView } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { isIdempotencyKey, isUndo, ROOT, type StateView, type WriteCommand, writeOf } from '@metad/kv-store';
+import { type WriteCommand, writeOf } from '@metad/kv-store';
+import { isIdempotencyKey, isUndo, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';

@@ -1,4 +1,4 @@
-import { segmentsOf } from '@metad/kv-store';
+import { segmentsOf } from '@metad/kv-store/internal';
 import { ec2Files } from './ec2.ts';
 import { noCloudFiles } from './nocloud.ts';
 import { openStackFiles } from './openstack.ts';

@@ -1,4 +1,4 @@
-import type { Setting, StateView } from '@metad/kv-store';
+import type { Setting } from '@metad/kv-store';
 import {
   type AccessChange,
   fileOwnerOf,
@@ -8,6 +8,7 @@ import {
   ownerMerges,
   type Preview,
   profileNameOf,
+  type StateView,
   winningFiles,
 } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';

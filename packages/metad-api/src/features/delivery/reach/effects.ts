@@ -1,5 +1,4 @@
-import { ROOT } from '@metad/kv-store';
-import type { AccessChange, Grant, HostAccess, Preview } from '@metad/kv-store/internal';
+import { type AccessChange, type Grant, type HostAccess, type Preview, ROOT } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import type { AccessEffect, ValueList } from '../../../client/dry-runs.ts';
 import type { Steps } from '../../../core/steps.ts';

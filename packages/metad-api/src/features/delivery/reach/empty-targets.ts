@@ -1,5 +1,10 @@
-import { isAtOrBelow } from '@metad/kv-store';
-import type { AccessChange, Grant, HostAccess, Preview } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  type Grant,
+  type HostAccess,
+  isAtOrBelow,
+  type Preview,
+} from '@metad/kv-store/internal';
 import { dataPathOf, hostShownBy, mappedPaths } from '@metad/kv-store/internal/host-model';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { LeafReader } from '../../../core/view/leaf-reader.ts';

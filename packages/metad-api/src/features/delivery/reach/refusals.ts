@@ -1,5 +1,4 @@
-import { isAtOrBelow, ROOT } from '@metad/kv-store';
-import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { isAtOrBelow, isMacClient, networkNameOf, ROOT } from '@metad/kv-store/internal';
 import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/host-model';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { belowSelf, findMapped, SELF } from '../../../core/view/mapping.ts';

@@ -1,5 +1,5 @@
-import { isUndo, type Operations, parentOf, ROOT } from '@metad/kv-store';
-import type { Preview } from '@metad/kv-store/internal';
+import type { Operations } from '@metad/kv-store';
+import { isUndo, type Preview, parentOf, ROOT } from '@metad/kv-store/internal';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { LeafReader } from '../../../core/view/leaf-reader.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';

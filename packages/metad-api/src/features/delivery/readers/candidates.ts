@@ -1,10 +1,14 @@
-import { type AccessMode, canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import type { AccessMode } from '@metad/kv-store';
 import {
   type ClientKind,
+  canonicalPath,
   type Grant,
   type HostRecord,
+  isAtOrBelow,
   PROFILES,
+  parentOf,
   profilePathOf,
+  ROOT,
   targetsOf,
 } from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/host-model';

@@ -1,4 +1,4 @@
-import { ROOT } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import { sorted } from '../../../core/sort.ts';
 import { QUERY_COST, type StepMeter, type Steps } from '../../../core/steps.ts';
 import type { Access } from '../../../core/view/access.ts';

@@ -1,10 +1,12 @@
-import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
 import {
   bootPathOf,
   fileOwnersOf,
+  isAtOrBelow,
   isFileAtOrBelow,
   PROFILES,
   type RegistryView,
+  ROOT,
+  segmentsOf,
 } from '@metad/kv-store/internal';
 import type { Reader } from '../../../client/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../../core/steps.ts';

@@ -1,4 +1,4 @@
-import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import { answerKey } from '../../../core/read/answer-keys.ts';
 import type { Entitlement } from '../../../core/view/entitlements.ts';
 import { belowSelf, findMapped, type MappedKey, SELF } from '../../../core/view/mapping.ts';

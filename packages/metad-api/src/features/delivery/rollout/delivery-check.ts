@@ -1,4 +1,4 @@
-import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { Steps } from '../../../core/steps.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';
 import { SELF } from '../../../core/view/mapping.ts';

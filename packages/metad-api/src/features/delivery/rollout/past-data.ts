@@ -1,4 +1,5 @@
-import { type Leaf, parentOf, ROOT } from '@metad/kv-store';
+import type { Leaf } from '@metad/kv-store';
+import { parentOf, ROOT } from '@metad/kv-store/internal';
 import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { indexAfter, withEarlierValues } from '../../../core/view/earlier-data.ts';

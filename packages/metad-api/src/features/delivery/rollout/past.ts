@@ -1,4 +1,5 @@
-import { isAtOrBelow, ROOT, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { ReadResult } from '../../../core/render/read-result.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { bootAt, seedPath } from '../../../core/view/cloud-init.ts';

@@ -1,5 +1,4 @@
-import { ROOT } from '@metad/kv-store';
-import type { HostRecord } from '@metad/kv-store/internal';
+import { type HostRecord, ROOT } from '@metad/kv-store/internal';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { guestAccessOf } from '../../../core/view/guest-access.ts';

@@ -1,5 +1,4 @@
-import { ROOT } from '@metad/kv-store';
-import { type Binding, networkNameOf } from '@metad/kv-store/internal';
+import { type Binding, networkNameOf, ROOT } from '@metad/kv-store/internal';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../../peer-queries/peer-query.ts';

@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store/internal';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { isSameResult, type ReadResult } from '../../../core/render/read-result.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';

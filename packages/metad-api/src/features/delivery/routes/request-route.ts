@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
 import { describeRefusal } from '../../../client/not-enrolled.ts';

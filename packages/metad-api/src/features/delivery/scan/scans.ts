@@ -1,4 +1,5 @@
-import type { StateSource, StateView, Version } from '@metad/kv-store';
+import type { StateSource, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { Requester } from '../../../core/http/api-request.ts';
 import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../../core/http/problem.ts';
 import { nextTurn, StepMeter } from '../../../core/steps.ts';

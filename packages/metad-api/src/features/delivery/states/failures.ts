@@ -1,4 +1,4 @@
-import type { StateView } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { HostStanding } from '../../../client/delivery-states.ts';
 import { QUERY_COST, StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';

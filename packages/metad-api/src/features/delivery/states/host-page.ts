@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { type HostRecord, lowerAscii } from '@metad/kv-store/internal';
+import { type HostRecord, lowerAscii, type StateView } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../../client/delivery-states.ts';
 import type { PageOptions } from '../../../client/managed-records.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';

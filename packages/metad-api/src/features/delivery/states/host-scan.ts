@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { type HostRecord, networkNameOf } from '@metad/kv-store/internal';
+import { type HostRecord, networkNameOf, type StateView } from '@metad/kv-store/internal';
 
 /** Reading and classifying this many hosts takes about a millisecond. */
 const HOSTS_PER_STEP = 256;

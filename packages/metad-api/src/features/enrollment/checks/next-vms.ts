@@ -1,4 +1,4 @@
-import type { Operations, StateView } from '@metad/kv-store';
+import type { Operations } from '@metad/kv-store';
 import {
   bootPathOf,
   DEFAULT_ENROLL_LIMIT,
@@ -11,6 +11,7 @@ import {
   profileNameOf,
   profilePathOf,
   type RecordKind,
+  type StateView,
 } from '@metad/kv-store/internal';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import { allows, type Identity } from '../../../core/credentials/credential.ts';

@@ -1,5 +1,12 @@
-import { isUndo, type Operations, type Setting, type StateView } from '@metad/kv-store';
-import { isMacClient, lowerAscii, networkNameOf, tenantOfNetwork } from '@metad/kv-store/internal';
+import type { Operations, Setting } from '@metad/kv-store';
+import {
+  isMacClient,
+  isUndo,
+  lowerAscii,
+  networkNameOf,
+  type StateView,
+  tenantOfNetwork,
+} from '@metad/kv-store/internal';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';

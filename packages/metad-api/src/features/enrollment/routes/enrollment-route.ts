@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
-import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal';
+import { type EnrollHost, findEnrollmentObstacle, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { WRITE_QUERY } from '../../../core/manage/base/common.ts';
 import { propose, requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';

@@ -1,4 +1,5 @@
-import type { Precondition, Setting, StateView } from '@metad/kv-store';
+import type { Precondition, Setting } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import {
   type AssignedNetwork,
   type AssignmentChange,

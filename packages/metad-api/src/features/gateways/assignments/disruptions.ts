@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { type AssignedNetwork, type AssignmentChange, specOf } from '../../../client/gateway-assignments.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { maskOf, segmentId } from '../../records/assignments.ts';

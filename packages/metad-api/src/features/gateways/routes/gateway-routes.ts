@@ -1,6 +1,6 @@
 import { createPublicKey } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type AssignedNetwork, specOf } from '../../../client/gateway-assignments.ts';
 import type { GatewayListBody, ManagedGatewayKey, NewGateway } from '../../../client/managed-gateways.ts';

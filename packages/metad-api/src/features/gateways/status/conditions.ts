@@ -1,10 +1,10 @@
-import type { StateView } from '@metad/kv-store';
 import {
   type HostRecord,
   hostsWithUuid,
   isMacClient,
   lowerAscii,
   networkNameOf,
+  type StateView,
   tenantOfNetwork,
 } from '@metad/kv-store/internal';
 import type { HostCondition } from '../../../client/delivery-vms.ts';

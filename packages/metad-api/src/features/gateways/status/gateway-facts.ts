@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import type { EnrolledCounts } from '@metad/kv-store/internal';
+import type { EnrolledCounts, StateView } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../../client/managed-gateways.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Setting, type StateView, writeOf } from '@metad/kv-store';
+import { type Setting, writeOf } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import type { AssignmentStatus } from '../../../client/gateway-assignments.ts';
 import type {
   GatewayDetails,

@@ -1,5 +1,9 @@
-import type { StateView } from '@metad/kv-store';
-import { DEFAULT_ENROLL_LIMIT, type EnrolledCounts, networkNameOf } from '@metad/kv-store/internal';
+import {
+  DEFAULT_ENROLL_LIMIT,
+  type EnrolledCounts,
+  networkNameOf,
+  type StateView,
+} from '@metad/kv-store/internal';
 import type { NetworkEnrollment } from '../../../client/managed-gateways.ts';
 import { enrollmentAdvice } from '../../../client/not-enrolled.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';

@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { tenantOfNetwork } from '@metad/kv-store/internal';
+import { type StateView, tenantOfNetwork } from '@metad/kv-store/internal';
 import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { segmentId } from '../../records/assignments.ts';

@@ -1,5 +1,4 @@
-import type { StateView } from '@metad/kv-store';
-import { hostsWithUuid } from '@metad/kv-store/internal';
+import { hostsWithUuid, type StateView } from '@metad/kv-store/internal';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';

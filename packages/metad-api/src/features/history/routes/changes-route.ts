@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, type StateView, type Version, version as versionOf } from '@metad/kv-store';
+import { type Version, version as versionOf } from '@metad/kv-store';
+import { canonicalPath, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ChangePage } from '../../../client/documents.ts';
 import type { Answer } from '../../../core/http/answer.ts';

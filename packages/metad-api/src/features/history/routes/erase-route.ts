@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { EraseBody } from '../../../client/documents.ts';
 import type { ErasePreview } from '../../../client/manage-client.ts';

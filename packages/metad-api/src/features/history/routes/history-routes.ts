@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/kv-store';
+import { version as versionOf } from '@metad/kv-store';
+import { canonicalPath, isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Diff, HistoryEntry, HistoryPage, UndoBody } from '../../../client/documents.ts';
 import { badRequest } from '../../../core/http/problem.ts';

@@ -1,14 +1,16 @@
-import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
+import type { ContentCommand } from '@metad/kv-store';
 import {
   bootPathOf,
   CLIENT_MODE_SETTING,
   type HostRecord,
+  isAtOrBelow,
   isMacClient,
   networkNameOf,
   type PutHost,
   type PutProfile,
   profilePathOf,
   type SessionMode,
+  type StateView,
 } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { areSameFiles, WrittenFiles } from '../../boot-files/checks/written-files.ts';

@@ -1,4 +1,4 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
 import {
   addressMembers,
   type BootFileRow,
@@ -10,6 +10,7 @@ import {
   ownNetworksOf,
   type PutHost,
   type SessionMode,
+  type StateView,
 } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';

@@ -1,6 +1,6 @@
 import { hash, randomUUID } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
-import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
 import {
   bootPathOf,
   fileOwnersOf,
@@ -8,6 +8,8 @@ import {
   lowerAscii,
   profilePathOf,
   type RecordPage,
+  type StateView,
+  segmentsOf,
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedHost, UnnamedClient } from '../../../client/managed-hosts.ts';

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type ContentCommand, ROOT, segmentsOf, type Version } from '@metad/kv-store';
-import { dataPathOf, hostsToRegister } from '@metad/kv-store/internal';
+import type { ContentCommand, Version } from '@metad/kv-store';
+import { dataPathOf, hostsToRegister, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { allows } from '../../../core/credentials/credential.ts';

@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';

@@ -1,4 +1,4 @@
-import { StateView } from '@metad/kv-store';
+import { StateView } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { JSON_TYPE, TestNode } from '../../../support/test-node.ts';
 

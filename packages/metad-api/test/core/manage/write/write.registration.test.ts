@@ -1,4 +1,4 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/effort.ts';

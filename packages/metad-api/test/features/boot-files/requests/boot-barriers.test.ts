@@ -1,4 +1,4 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
 import { DEFAULT_METAD_SETTINGS } from '../../../../src/core/settings.ts';
 import { NIC_HEADER, UUID_HEADER } from '../../../../src/features/records/gateway-protocol.ts';

@@ -1,4 +1,5 @@
-import { type ContentCommand, isAtOrBelow, type Operations, type Version, writeOf } from '@metad/kv-store';
+import { type ContentCommand, type Operations, type Version, writeOf } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/effort.ts';
