@@ -516,9 +516,7 @@ components:
             - overdue
           description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
         backup_places:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -581,7 +579,7 @@ components:
               - overdue
               - checked
               - watched
-          description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
+          description: The last backup in each place (folder or bucket prefix), by name
         comparison:
           type:
             - object
@@ -1024,7 +1022,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -2758,7 +2756,7 @@ paths:
       operationId: compareRows
       tags:
         - members
-      summary: Check that all nodes have the same data. Does not create a data version. Requires feature level 6
+      summary: Check that all nodes have the same data. Does not create a data version
       security:
         - {}
         - token:

@@ -211,7 +211,7 @@ components:
           description: The profile's owner; empty for none. Giving the profile to a host of another tenant causes a warning
         merge:
           type: boolean
-          description: Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles, instead of replacing them. Needs the scope "admin", and feature level 8
+          description: Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles, instead of replacing them. Needs the scope "admin"
       additionalProperties: false
     RangePage:
       type: object
@@ -273,6 +273,7 @@ components:
           type: string
         tenant:
           type: string
+          description: The owner of the host, such as a customer or a team; empty for none
         session:
           type: string
           enum:
@@ -281,7 +282,7 @@ components:
             - required
         merge:
           type: boolean
-          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them
         identity:
           type: object
           properties:
@@ -532,6 +533,7 @@ components:
           type: string
         tenant:
           type: string
+          description: The owner of the host, such as a customer or a team; empty for none
         session:
           type: string
           enum:
@@ -540,7 +542,7 @@ components:
             - required
         merge:
           type: boolean
-          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them
         identity:
           type: object
           properties:
@@ -696,7 +698,7 @@ components:
             - null
         merge:
           type: boolean
-          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them
         identity:
           type:
             - object
@@ -727,7 +729,7 @@ components:
           required:
             - uuid
           additionalProperties: false
-          description: Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin", and feature level 8
+          description: Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin"
         takeOver:
           type: boolean
           description: Reassign the addresses to this host if they are already in use
@@ -801,7 +803,7 @@ components:
             - null
         merge:
           type: boolean
-          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them
         identity:
           type:
             - object
@@ -832,7 +834,7 @@ components:
           required:
             - uuid
           additionalProperties: false
-          description: Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin", and feature level 8
+          description: Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin"
         takeOver:
           type: boolean
           description: Reassign the addresses to this host if they are already in use
@@ -1097,6 +1099,7 @@ components:
                 type: string
               tenant:
                 type: string
+                description: The owner of the host, such as a customer or a team; empty for none
               session:
                 type: string
                 enum:
@@ -1105,7 +1108,7 @@ components:
                   - required
               merge:
                 type: boolean
-                description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+                description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them
               identity:
                 type: object
                 properties:
@@ -2388,7 +2391,7 @@ components:
               type: integer
             erased:
               type: boolean
-              description: Whether an erase removes the hidden values (such as /a while /a/b exists). False below feature level 4
+              description: "Always true: an erase removes the hidden values"
           required:
             - count
             - erased
@@ -2452,35 +2455,35 @@ components:
           description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
         holdUnregistered:
           type: boolean
-          description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
+          description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged
         enroll:
           type: array
           items:
             type: string
             pattern: ^[a-zA-Z\d][\w.-]{0,62}$
           maxItems: 64
-          description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+          description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged"
         enrollChoices:
           type: array
           items:
             type: string
             pattern: ^[a-zA-Z\d][\w.-]{0,62}$
           maxItems: 64
-          description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
+          description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged
         enrollLimit:
           type:
             - integer
             - "null"
           minimum: 1
           maximum: 10000
-          description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+          description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged"
         enrollFqdn:
           type: boolean
-          description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
+          description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged
         tenant:
           type: string
           pattern: ^\P{C}{0,255}$/u
-          description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
+          description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged
       required:
         - name
     Gateway:
@@ -3256,9 +3259,7 @@ components:
             - overdue
           description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
         backup_places:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -3321,7 +3322,7 @@ components:
               - overdue
               - checked
               - watched
-          description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
+          description: The last backup in each place (folder or bucket prefix), by name
         comparison:
           type:
             - object
@@ -3623,9 +3624,7 @@ components:
           type: integer
           minimum: 0
         last_log_term:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The term of the last entry in the log
         last_applied:
@@ -3753,9 +3752,7 @@ components:
           type: boolean
           description: Whether the node was removed from the cluster
         left_behind:
-          type:
-            - boolean
-            - "null"
+          type: boolean
           description: Whether most of the voters in this node's membership now belong to another cluster, for example after a restore
         links:
           type: object
@@ -3780,21 +3777,15 @@ components:
           minimum: 0
           description: The highest feature level that the node allows
         version:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The version of the node's data
         erased_version:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The data version of the last permanent erase that the node has applied
         cleared_version:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
         rewrite:
@@ -3803,9 +3794,7 @@ components:
             - "null"
           description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
-          type:
-            - number
-            - "null"
+          type: number
         disk_short:
           type: boolean
           description: Whether the disk has too little free space for more writes
@@ -3815,21 +3804,15 @@ components:
             type: number
           description: How many bytes of writes fit on each member's disk
         state_bytes:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The size of the replicated state
         max_state_bytes:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
         serving:
-          type:
-            - string
-            - "null"
+          type: string
           enum:
             - caughtUp
             - lastKnown
@@ -3838,12 +3821,9 @@ components:
             - removed
             - noCluster
             - catchingUp
-            - null
           description: "Whether the node serves reads: caughtUp, or lastKnown if it has been unable to catch up since its start. Any other value is the reason why it refuses them"
         stale:
-          type:
-            - boolean
-            - "null"
+          type: boolean
           description: Whether the data of the node might be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
@@ -3851,20 +3831,14 @@ components:
             - "null"
           description: Why the node can't sync its Raft log to disk
         state_locked:
-          type:
-            - boolean
-            - "null"
+          type: boolean
           description: Whether another process holds the write lock of the node's state database, so that the node applies nothing
         blocked_wal_bytes:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0
         delays_ms:
-          type:
-            - object
-            - "null"
+          type: object
           properties:
             disk:
               type: integer
@@ -3903,9 +3877,7 @@ components:
             - fastest_ms
           description: "If the node is slow: the main cause, the delay that it adds, and the same measurement on the fastest other voter"
         round_trips_ms:
-          type:
-            - object
-            - "null"
+          type: object
           additionalProperties:
             type:
               - integer
@@ -3913,9 +3885,7 @@ components:
             minimum: 0
           description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
-          type:
-            - object
-            - "null"
+          type: object
           properties:
             election_timeout:
               type: integer
@@ -3928,17 +3898,13 @@ components:
             - propose_timeout
           description: The node's timeout settings, which must be long enough for the round trips between voters
         snapshots_to:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: integer
             minimum: 0
           description: "On the leader: the members that are waiting for a snapshot"
         write_obstacles:
-          type:
-            - object
-            - "null"
+          type: object
           additionalProperties:
             type: string
             enum:
@@ -3949,9 +3915,7 @@ components:
               - behind
           description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
         passed_over:
-          type:
-            - object
-            - "null"
+          type: object
           additionalProperties:
             type: string
             enum:
@@ -3959,9 +3923,7 @@ components:
               - unstable
           description: "On the leader: the voters that do not get the leadership despite a higher priority, because they would cut off a member, or have repeatedly failed as the leader"
         leader_priority:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: The preference for this node as the leader. Higher numbers are preferred
         clock_skew_ms:
@@ -3970,34 +3932,24 @@ components:
             - "null"
           description: How far the node's clock is ahead of the cluster's time
         stuck_threads:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: string
           description: Threads of the node that don't respond
         overloaded:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: string
           description: The kinds of requests, read or write, that the node has refused because of overload in the last 30 s
         dropped_log_lines:
-          type:
-            - integer
-            - "null"
+          type: integer
           minimum: 0
           description: Log lines that the node has dropped since its start
         config_invalid:
-          type:
-            - boolean
-            - "null"
+          type: boolean
           description: Whether metad --check would reject the node's current configuration files
         exposures:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -4015,9 +3967,7 @@ components:
             - "null"
           description: Where this node serves the web console, if it does
         strays:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -4031,9 +3981,7 @@ components:
               - host
           description: Nodes of other clusters that tried to connect in the last few seconds because they list this node as a member
         invited:
-          type:
-            - object
-            - "null"
+          type: object
           additionalProperties:
             type: object
             properties:
@@ -4062,9 +4010,7 @@ components:
               - remove_after_ms
           description: The members that joined by an invitation
         refused_learners:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -4082,9 +4028,7 @@ components:
               - reason
           description: Invited learners (read-only nodes that join with an invitation) that were refused in the last few seconds
         expiries:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -4160,9 +4104,7 @@ components:
             - overdue
           description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
         backup_places:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: object
             properties:
@@ -4225,7 +4167,7 @@ components:
               - overdue
               - checked
               - watched
-          description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
+          description: The last backup in each place (folder or bucket prefix), by name
         comparison:
           type:
             - object
@@ -4291,9 +4233,7 @@ components:
             - nodes
           description: The last consistency check of the nodes' data since this node started
         comparison_overdue:
-          type:
-            - boolean
-            - "null"
+          type: boolean
           description: Whether a consistency check of this node's data is overdue
         damage:
           type:
@@ -4301,9 +4241,7 @@ components:
             - "null"
           description: The damage that keeps the node from serving requests, and what its repair is waiting for
         repairing:
-          type:
-            - array
-            - "null"
+          type: array
           items:
             type: integer
             minimum: 0
@@ -4339,18 +4277,14 @@ components:
           minimum: 0
           description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
         running_state:
-          type:
-            - object
-            - "null"
+          type: object
           properties:
             Ok:
               type: "null"
           required:
             - Ok
         vote:
-          type:
-            - object
-            - "null"
+          type: object
           properties:
             leader_id:
               type: object
@@ -4430,24 +4364,15 @@ components:
           format: int64
           description: When a quorum last acknowledged the leader, in nanoseconds since 1970. Only the leader reports this field
         instance:
-          type:
-            - string
-            - "null"
+          type: string
           description: The id of the node's data directory
         instances:
-          type:
-            - object
-            - "null"
+          type: object
           additionalProperties:
             type:
               - string
               - "null"
           description: The id of each member's data directory, as recorded in the membership
-        inferred:
-          type: boolean
-          enum:
-            - true
-          description: Present if the responding node inferred this status, because the member runs release 0.1.0 and cannot be queried securely
         silent:
           type: object
           additionalProperties:
@@ -4500,9 +4425,31 @@ components:
         - feature_level
         - max_feature_level
         - version
+        - erased_version
+        - cleared_version
+        - rewrite
         - disk_free_bytes
         - disk_short
         - writable_bytes
+        - serving
+        - stale
+        - sync_fault
+        - state_locked
+        - blocked_wal_bytes
+        - delays_ms
+        - slow
+        - round_trips_ms
+        - timeouts_ms
+        - clock_skew_ms
+        - stuck_threads
+        - overloaded
+        - dropped_log_lines
+        - config_invalid
+        - expiries
+        - comparison_overdue
+        - damage
+        - last_repair
+        - unconfirmed_copy_of
     Invitation:
       type: object
       properties:
@@ -4812,7 +4759,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -4943,7 +4890,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -5072,7 +5019,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -5376,7 +5323,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -5508,7 +5455,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -5643,7 +5590,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -5956,7 +5903,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -6094,7 +6041,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -6230,7 +6177,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -6551,7 +6498,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -6691,7 +6638,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -6833,7 +6780,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -7118,7 +7065,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -7251,7 +7198,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -7387,7 +7334,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -8519,7 +8466,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -8655,7 +8602,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -9307,7 +9254,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -9432,7 +9379,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -9721,9 +9668,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: List MAC addresses too
+            description: Has no effect
           required: false
-          description: List MAC addresses too
+          description: Has no effect
           name: macs
           in: query
       responses:
@@ -10009,7 +9956,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -10140,7 +10087,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -10272,7 +10219,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -10657,7 +10604,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -10791,7 +10738,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -10920,6 +10867,7 @@ paths:
                 required:
                   - hosts
                   - enrolled
+                  - doubtful
             application/yaml:
               schema:
                 type: object
@@ -10963,6 +10911,7 @@ paths:
                 required:
                   - hosts
                   - enrolled
+                  - doubtful
         default:
           description: The request failed. The body describes the error
           headers:
@@ -11058,7 +11007,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -11932,7 +11881,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -12061,7 +12010,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -12210,7 +12159,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -13129,9 +13078,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`
+            description: Requires the hosts to report that they have applied the version
           required: false
-          description: Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`
+          description: Requires the hosts to report that they have applied the version
           name: applied
           in: query
         - schema:
@@ -13147,9 +13096,9 @@ paths:
             type: integer
             minimum: 1
             maximum: 31536000
-            description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long. Release 0.5.0 ignores this
+            description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long
           required: false
-          description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long. Release 0.5.0 ignores this
+          description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long
           name: pause
           in: query
         - schema:
@@ -13786,6 +13735,7 @@ paths:
                   - to
                   - changes
                   - truncated
+                  - cursor
             application/yaml:
               schema:
                 type: object
@@ -13814,6 +13764,7 @@ paths:
                   - to
                   - changes
                   - truncated
+                  - cursor
         default:
           description: The request failed. The body describes the error
           headers:
@@ -13926,7 +13877,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -14071,7 +14022,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -14492,7 +14443,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -14690,9 +14641,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Also show the setting `holdUnregistered`
+            description: Has no effect
           required: false
-          description: Also show the setting `holdUnregistered`
+          description: Has no effect
           name: hold
           in: query
       responses:
@@ -14963,35 +14914,35 @@ paths:
                   description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged
                 name:
                   type: string
                   description: The network's name. If present, it must match the name in the URL
@@ -15025,7 +14976,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -15077,7 +15028,7 @@ paths:
       operationId: patchNetwork
       summary: Change some settings of a network
       x-max-body-values: 5000
-      description: Omitted settings stay unchanged, or get their defaults if the network has no settings. Needs feature level 7.
+      description: Omitted settings stay unchanged, or get their defaults if the network has no settings.
       parameters:
         - name: Accept
           in: header
@@ -15161,35 +15112,35 @@ paths:
                   description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged
                 name:
                   type: string
                   description: The network's name. If present, it must match the name in the URL
@@ -15223,7 +15174,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -15348,7 +15299,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -15509,35 +15460,35 @@ paths:
                   description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged
                 name:
                   type: string
                   description: The network's name. If present, it must match the name in the URL
@@ -15571,7 +15522,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -15620,7 +15571,7 @@ paths:
       operationId: previewPatchNetwork
       summary: "Preview: Change some settings of a network"
       x-max-body-values: 5000
-      description: Omitted settings stay unchanged, or get their defaults if the network has no settings. Needs feature level 7.
+      description: Omitted settings stay unchanged, or get their defaults if the network has no settings.
       parameters:
         - name: Accept
           in: header
@@ -15724,35 +15675,35 @@ paths:
                   description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged
                 name:
                   type: string
                   description: The network's name. If present, it must match the name in the URL
@@ -15786,7 +15737,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -15928,7 +15879,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -16231,7 +16182,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -16463,7 +16414,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -16574,7 +16525,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -17630,7 +17581,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -17870,7 +17821,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -18025,7 +17976,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -18269,7 +18220,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -18370,7 +18321,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -18487,7 +18438,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -18595,7 +18546,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -18965,7 +18916,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -19076,7 +19027,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -20315,7 +20266,7 @@ paths:
       operationId: compareRows
       tags:
         - members
-      summary: Check that all nodes have the same data. Does not create a data version. Requires feature level 6
+      summary: Check that all nodes have the same data. Does not create a data version
       security:
         - {}
         - token:
@@ -20550,9 +20501,7 @@ paths:
                           - overdue
                         description: "The most recent backup that was stored in any folder or bucket. Null: none is recorded"
                       backup_places:
-                        type:
-                          - array
-                          - "null"
+                        type: array
                         items:
                           type: object
                           properties:
@@ -20615,7 +20564,7 @@ paths:
                             - overdue
                             - checked
                             - watched
-                        description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
+                        description: The last backup in each place (folder or bucket prefix), by name
                       now:
                         type:
                           - string
@@ -20667,7 +20616,7 @@ paths:
       tags:
         - node
       operationId: recordBackup
-      summary: Record that a backup is safely stored. Does not create a data version. Requires feature level 5
+      summary: Record that a backup is safely stored. Does not create a data version
       security:
         - {}
         - token:
@@ -20737,7 +20686,7 @@ paths:
                     - scheduled
                     - checked
                   additionalProperties: false
-                  description: The name of the folder or bucket prefix that contains the backup. If set, the backup is also recorded as the latest one there. Requires feature level 6
+                  description: The name of the folder or bucket prefix that contains the backup. If set, the backup is also recorded as the latest one there
               required:
                 - cluster
                 - location
@@ -20772,7 +20721,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -20818,7 +20767,7 @@ paths:
       tags:
         - node
       operationId: retireBackupPlace
-      summary: Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version. Requires feature level 6
+      summary: Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version
       security:
         - {}
         - token:
@@ -20868,7 +20817,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -21066,7 +21015,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:
@@ -21224,7 +21173,7 @@ paths:
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
+              description: '"none" if the write cannot be undone'
               schema:
                 type: string
           content:

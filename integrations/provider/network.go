@@ -73,7 +73,7 @@ var networkKind = kind{
 }
 
 // optionalSettings are managed only if the configuration sets the attribute. A node keeps such a setting if a write omits it, so
-// one that metadctl has set stays, and a node that is too old for it is never sent it.
+// one that metadctl has set stays.
 var optionalSettings = []struct {
 	attribute, member string
 	// unset is the value for a member that the API omits. reset is the configuration that restores the default.

@@ -118,6 +118,8 @@ export const SOURCE_RULES: readonly Rule[] = [
       'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
       'packages/cluster-api/src/tools/metadctl/desired-state/read-table.ts',
       'packages/cluster-api/src/tools/metadctl/framework/context-file.ts',
+      // An old stored record has its cause only as text.
+      'packages/kv-store/src/log/repair-record.ts',
     ],
     refuses: eachAt(
       SOURCE,
@@ -139,8 +141,7 @@ export const SOURCE_RULES: readonly Rule[] = [
   },
   {
     name: "a file of routes ties its JSON schemas to the client's types, or says why not",
-    breaches: (files) =>
-      sourcesThat(files, ({ text }) => hasUntiedSchemas(text)),
+    breaches: (files) => sourcesThat(files, ({ text }) => hasUntiedSchemas(text)),
     refuses: eachAt(
       'packages/metad-api/src/features/disks/disk-routes.ts',
       "createRoute({ responses: { 200: response('The disk', documentContent(z.object({ bytes }))) } });",

@@ -61,7 +61,7 @@ test.for<[string, TestVm, RegExp, object?]>([
   [
     'a host and no UUID',
     vm(1, { uuid: '' }),
-    /ENROLLED is bound to the UUID of one VM.*gateway if it runs 0.6.0$/,
+    /ENROLLED is bound to the UUID of one VM.*restore the VM.s UUID$/,
   ],
   [
     'a NIC of a host',

@@ -63,7 +63,7 @@ const NEW_BACKUP = z
   .strictObject({
     ...BACKUP_RECORD.shape,
     place: PLACE.optional().describe(
-      'The name of the folder or bucket prefix that contains the backup. If set, the backup is also recorded as the latest one there. Requires feature level 6',
+      'The name of the folder or bucket prefix that contains the backup. If set, the backup is also recorded as the latest one there',
     ),
   } satisfies ShapeOf<ClientArguments<'recordBackup'>[0]>)
   .refine(
@@ -137,7 +137,7 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     path: `${PREFIX}/backup-places`,
     operationId: 'retireBackupPlace',
     summary:
-      'Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version. Requires feature level 6',
+      'Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version',
     // The scope `backup` is not enough, because retiring a place silences its alert.
     ...needs(['admin']),
     request: { headers, query: queryOf(z.object({ name: PLACE_NAME })) },
