@@ -123,10 +123,10 @@ describe('the condition of a gateway', skipFor(CHROMIUM ? whyNoHypervisor() : 'c
     await tab.go('#/guests');
     await tab.sees(/gateway hv1 .*\bweb\b/);
     await tab.sees('the nodes work, but gateways need attention');
-    await ctl('gateway off hv1');
+    await ctl('gateway mute hv1');
     await untilHealth(/1 off: hv1$/);
     expect(await checkCa('ca')).toMatchObject({ code: 0, output: expect.stringContaining('hv1: it is off') });
-    await ctl('gateway on hv1');
+    await ctl('gateway unmute hv1');
     await untilHealth(/gateway hv1 /);
     await hypervisor.startService('run');
     await untilHealthy();

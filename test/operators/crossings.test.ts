@@ -39,7 +39,7 @@ describe('a name that another tenant has', () => {
   });
 });
 
-describe.each([3, 4])('at level %i, a warning', (level) => {
+describe('a warning', () => {
   const ENTERS = /"db" exists .* the network blue read its data/;
   const READS = /read data of the host "db" \(network red/;
   const LOST = /read "\/roles\/web\/secret", which was forbidden/;
@@ -69,7 +69,7 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
       `host add app ${RED_2} --tenant blue --allow /nodes/db/password`,
       READS,
     ],
-    ['of a range', [], 'range set 10.0.0.0/24@blue --path peer=/nodes/db', READS],
+    ['of a range', [], 'range replace 10.0.0.0/24@blue --path peer=/nodes/db', READS],
     ['of a wildcard', [], `host add app ${BLUE} --allow /nodes/*/password`, /hosts of all networks/],
     [
       'of a foreign reader that was there first',
@@ -83,7 +83,12 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
       `host add app ${RED} --tenant blue --take-over`,
       /tenant "red" read the data/,
     ],
-    ['of a range in the network of a tenant', [], 'range set 10.0.0.0/24@red --path peer=/nodes/db', READS],
+    [
+      'of a range in the network of a tenant',
+      [],
+      'range replace 10.0.0.0/24@red --path peer=/nodes/db',
+      READS,
+    ],
     [
       'of a first tenant with a new machine',
       [`host add web ${BLUE}`],
@@ -98,7 +103,7 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
     ],
     [
       'of a host in a range that forbids',
-      [`range set 10.0.0.0/24@blue --path role=/roles/web --forbid ${SECRET}`],
+      [`range replace 10.0.0.0/24@blue --path role=/roles/web --forbid ${SECRET}`],
       `host add web ${BLUE} --path role=/roles/web`,
       LOST,
     ],
@@ -112,13 +117,13 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
     ],
     [
       'of a range behind a released address',
-      ['range set 10.0.0.0/24@red --path role=/roles/web'],
+      ['range replace 10.0.0.0/24@red --path role=/roles/web'],
       `host release db ${RED}`,
       LOST,
     ],
     [
       'of a hole in a range',
-      ['range set 10.0.0.0/16@red --path role=/roles/web', 'range set 10.0.8.0/24@red --forbid /'],
+      ['range replace 10.0.0.0/16@red --path role=/roles/web', 'range replace 10.0.8.0/24@red --forbid /'],
       'range remove 10.0.8.0/24@red',
       /through the range 10.0.0.0\/16@red/,
     ],
@@ -135,7 +140,7 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
       /without a session token/,
     ],
   ])('%s', async ([, before, command, warning]) => {
-    const site = await InProcessSite.open(level);
+    const site = await InProcessSite.open();
     await site.must(
       `host add db ${RED} --tenant red --path role=/roles/web --forbid ${SECRET}`,
       'put /nodes/db/password of-red',
@@ -200,7 +205,7 @@ test('one tenant in one network may read all its hosts without a warning', async
 test('ordinary work in two networks gives no warning', async () => {
   const site = await InProcessSite.open();
   await site.must('put /roles/web/port 80', 'put /sites/a/ntp 10.0.0.8');
-  await site.must('put /nodes/db/password early', 'range set 10.0.0.0/24@red --path site=/sites/a');
+  await site.must('put /nodes/db/password early', 'range replace 10.0.0.0/24@red --path site=/sites/a');
   for (const line of [
     `host add db ${RED} --tenant red --path role=/roles/web --forbid ${SECRET}`,
     'host add web --network blue --tenant blue',
@@ -226,8 +231,8 @@ test('a DHCP hook learns that it has crossed, but no names', async () => {
 });
 
 describe('an undo of a deletion', () => {
-  async function afterDeletion(level: number) {
-    const site = await InProcessSite.open(level);
+  async function afterDeletion() {
+    const site = await InProcessSite.open();
     await site.must(`host add db ${RED} --tenant red`, 'put /nodes/db/password of-red', 'delete /nodes/db');
     return { site, undo: `undo ${site.version} --yes` };
   }
@@ -237,7 +242,7 @@ describe('an undo of a deletion', () => {
     ['a further network without an address', 'host edit db --network blue'],
     ['another tenant', 'host edit db --tenant blue'],
   ])('is refused for %s', async ([, ...lines]) => {
-    const { site, undo } = await afterDeletion(4);
+    const { site, undo } = await afterDeletion();
     await site.must(...lines);
     for (const line of [undo, `${undo} --dry-run`])
       expect(await site.run(line)).toEqual({
@@ -248,46 +253,22 @@ describe('an undo of a deletion', () => {
   });
 
   test('is not refused after a release', async () => {
-    const { site, undo } = await afterDeletion(4);
+    const { site, undo } = await afterDeletion();
     await site.must(`host release db ${RED}`, undo);
-  });
-
-  test.for([1, 12_000])('of %i values warns at level 3 if its host has moved', async (count) => {
-    const site = await InProcessSite.open(3);
-    await site.must('host add db --network red');
-    await site.node.write(
-      'PUT',
-      '/v1/data/nodes/db',
-      Array.from({ length: count }, () => 'x'.repeat(100)),
-    );
-    const version = await site.node.write('DELETE', '/v1/data/nodes/db');
-    await site.node.write('PATCH', '/v1/hosts/db', { networks: ['blue'] });
-    expect(await warningsOf(site, `undo ${version}`)).toEqual([
-      expect.stringContaining('"db" (network blue)'),
-    ]);
-  });
-
-  test('keeps its effect at level 3, and warns', async () => {
-    const { site, undo } = await afterDeletion(3);
-    const output = await site.must('host remove db', 'host add db --network blue', undo);
-    expect(output).toMatch(
-      /warning: this lets the host "db" \(network blue\) read values .* that the undo restores\. The host has changed since/,
-    );
   });
 });
 
 describe('a released host', () => {
-  test.for([
-    [4, `host edit db --address ${BLUE}`],
-    [3, `host edit db --address ${BLUE}`],
-    [4, { hosts: { db: { addresses: [BLUE] } } }],
-  ] as const)('leaves its network like one with a lease: level %i, %j', async ([level, move]) => {
-    const site = await InProcessSite.open(level);
-    await site.must('host add db --network red', `host bind db ${RED}`, `host release db ${RED}`);
-    const output = await site.must(typeof move === 'string' ? move : `apply --yes ${site.fileWith(move)}`);
-    expect(output).toMatch(/networks of host db +red → blue\n/);
-    expect((await site.manage('/v1/hosts/db')).networks).toEqual(['blue']);
-  });
+  test.for([`host edit db --address ${BLUE}`, { hosts: { db: { addresses: [BLUE] } } }])(
+    'leaves its network like one with a lease: %j',
+    async (move) => {
+      const site = await InProcessSite.open();
+      await site.must('host add db --network red', `host bind db ${RED}`, `host release db ${RED}`);
+      const output = await site.must(typeof move === 'string' ? move : `apply --yes ${site.fileWith(move)}`);
+      expect(output).toMatch(/networks of host db +red → blue\n/);
+      expect((await site.manage('/v1/hosts/db')).networks).toEqual(['blue']);
+    },
+  );
 
   test('keeps its network when it gets a further address', async () => {
     const site = await InProcessSite.open();
@@ -297,8 +278,8 @@ describe('a released host', () => {
 });
 
 describe('a new lease', () => {
-  async function restricted(other: string, level = 4) {
-    const site = await InProcessSite.open(level);
+  async function restricted(other: string) {
+    const site = await InProcessSite.open();
     await site.must(`put ${SECRET} s`, 'put /other x', `host add web ${other} ${RED} --path role=/roles/web`);
     await site.must(`host edit ${RED} --forbid ${SECRET}`);
     return site;
@@ -330,14 +311,5 @@ describe('a new lease', () => {
       await site.read('10.0.0.9@red', '/self/site'),
       await site.read('10.0.0.9@red', '/nodes/x'),
     ]).toEqual(['x', null]);
-  });
-
-  test('is a copy of another address at level 3, as the log of that release says; the release warns', async () => {
-    const site = await restricted(BLUE, 3);
-    expect(await warningsOf(site, release)).toEqual([
-      'this lets the next address that the host "web" gets in the network red read "/roles/web/secret", which was forbidden',
-    ]);
-    await site.must(bind);
-    expect(await site.read('10.0.0.9@red', SECRET)).toBe('s');
   });
 });

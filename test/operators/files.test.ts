@@ -316,19 +316,17 @@ test('an inventory keeps text as text, and merges no columns or networks', async
   });
 });
 
-test('brackets over lines without indentation are read, in meta-data from feature level 4 on', async () => {
+test('brackets over lines without indentation are read', async () => {
   const files = {
     'meta-data': 'tags: [\nweb,\nshop\n]\n',
     'network-config':
       'version: 2\nethernets:\n  eth0:\n    match: {macaddress: "52:54:00:00:00:05"}\n    addresses: [\n    10.2.0.5/24\n    ]\n',
   };
-  const [site, earlier] = [await InProcessSite.open(), await InProcessSite.open(3)];
+  const site = await InProcessSite.open();
   const command = `host add app 10.2.0.5 --cloud-init ${folderOf(site, files)}`;
   expect(warningsIn(await site.must(command))).toEqual([]);
   expect(await site.read('10.2.0.5', '/latest/meta-data/tags')).toBe('web\nshop');
   expect(await site.read('10.2.0.5', '/openstack/latest/network_data.json')).toContain('"10.2.0.5"');
-  expect((await earlier.run(command)).output).toContain('needs feature level 4');
-  expect(await earlier.manage('/v1/hosts/app')).toBeNull();
 });
 
 const NETPLAN = 'version: 2\nethernets: {eth0: {dhcp4: true}}\n';

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MACS_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { InProcessSite, warningsIn } from './site.ts';
 
@@ -125,18 +124,9 @@ test('files keep the MAC addresses that they omit, and an export restores them',
   ]);
 });
 
-test('below its feature level, a MAC address is refused and nothing is written', async () => {
-  const site = await InProcessSite.open(MACS_LEVEL - 1);
-  const { version } = site;
-  for (const line of [
-    `host add web ${MAC}`,
-    `apply ${site.fileWith({ hosts: { web: { macs: [MAC] } } })} --yes`,
-  ]) {
-    const { code, output } = await site.run(line);
-    expect([code === 0, site.version]).toEqual([false, version]);
-    expect(output).toContain('need feature level 6');
-  }
-  expect((await site.run('host show 525400000013')).code).toBe((await site.run('host show web')).code);
+test('a name that looks like a MAC address, and belongs to no host, is not found', async () => {
+  const site = await InProcessSite.open();
+  expect((await site.run('host show 525400000013')).code).toBe(3);
 });
 
 test('a new address in a network that nothing leads to gets a warning', async () => {

@@ -35,28 +35,15 @@ test('a takeover is not undone after its new owner has changed', async () => {
   expect(await site.run(`${suggested(taken)} --overwrite --expose`)).toEqual(NEW_OWNER);
 });
 
-test('at level 3, a takeover suggests no undo', async () => {
-  const site = await InProcessSite.open(3);
-  const output = await site.must(`host add old ${RED}`, `host add new ${RED} --take-over`);
-  expect(output).toMatch(
-    /Done\. This can't be undone yet: returning an address to its previous owner needs feature level 4\. Upgrade all nodes first\.\n$/,
+test('an address that its key node takes from a host is listed, and can be given back with undo', async () => {
+  const site = await InProcessSite.open();
+  const output = await site.must(
+    'host add web 10.0.0.1 10.0.0.2',
+    'host edit 10.0.0.1 --path node=/nodes/other',
   );
-  expect(await site.run(`undo ${site.version} --yes`)).toEqual(NEW_OWNER);
+  expect(output).toMatch(/^- host of 10.0.0.1 +web$/m);
+  await site.must(suggested(output));
 });
-
-test.for([3, 4])(
-  'an address that its key node takes from a host is listed, and its undo is true at level %i',
-  async (level) => {
-    const site = await InProcessSite.open(level);
-    const output = await site.must(
-      'host add web 10.0.0.1 10.0.0.2',
-      'host edit 10.0.0.1 --path node=/nodes/other',
-    );
-    expect(output).toMatch(/^- host of 10.0.0.1 +web$/m);
-    const { code } = await site.run(`undo ${site.version} --yes`);
-    expect([code === 0, output.includes('run metadctl undo')]).toEqual([level === 4, level === 4]);
-  },
-);
 
 test('a dry run has the warnings of the cluster', async () => {
   const site = await InProcessSite.open();

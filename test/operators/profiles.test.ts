@@ -32,7 +32,7 @@ test('hosts share the files and the data of profiles, and the commands say so', 
   expect(shown).toMatch(/\/self\/profile +\/profiles\/base,\/profiles\/web/);
   expect(await site.must('explain web-1 /nocloud/user-data')).toContain(origins);
   expect(await site.must('explain web-1')).toContain('/self/profile/port → /profiles/web/port');
-  expect(await site.must('profile ls')).toMatch(/base +1 +- +meta-data vendor-data\nweb +1/);
+  expect(await site.must('profile list')).toMatch(/base +1 +- +meta-data vendor-data\nweb +1/);
   const dry = await site.must(
     `profile set web --cloud-init ${fileOf(site, 'a', config('runcmd: [b]'))} --dry-run`,
   );
@@ -44,7 +44,7 @@ test('hosts share the files and the data of profiles, and the commands say so', 
   await site.must('host set --prefix web- --profile web --yes');
   expect(await site.must('host list --profile web -o value')).toBe('10.0.0.1\n10.0.0.2\n');
   expect(await site.run('profile remove web')).toMatchObject({ code: 4 });
-  await site.must('host edit web-1 web-2 --profile= --yes', 'profile rm web --data');
+  await site.must('host edit web-1 web-2 --profile= --yes', 'profile remove web --data');
   expect(await site.manage('/v1/data/profiles')).toBeNull();
   for (const line of ['host edit db --profile bsae', 'host list --profile bsae', 'profile show bsae'])
     expect((await site.run(line)).output).toContain('no profile is called "bsae"; the profiles are base');
@@ -288,13 +288,4 @@ test('the history shows and undoes the change of a profile', async () => {
   expect(await site.must('history /web --tree profile --limit 1')).toMatch(/tenant of profile web +shop/);
   expect(await site.must(`undo ${site.version} --yes`)).toContain('sha256 of file /profiles/web/user-data');
   expect(await site.must('profile show web --file user-data')).toBe(config('runcmd: [a]'));
-});
-
-test('below the level of profiles, everything else works', async () => {
-  const site = await InProcessSite.open(6);
-  await site.must('host add a 10.0.0.1 --profile= --meta a=1', 'put /profiles/a/b 1');
-  const { folder, files } = await exportOf(site);
-  expect(files['hosts/a.yaml']).not.toContain('profiles');
-  expect(await site.must(`apply ${folder} --prune /profiles`)).toBe('Nothing to change.\n');
-  expect((await site.run('profile set a')).output).toContain('needs feature level 7');
 });

@@ -124,7 +124,7 @@ export const commands: fc.Arbitrary<Command[]> = weighted(
       ]),
   ],
   [2, single('apply', definition, '--yes', one('', '--take-over'))],
-  [2, single('range set', range, fc.oneof(grant, one('--forbid /')))],
+  [2, single('range replace', range, fc.oneof(grant, one('--forbid /')))],
   [1, single('range remove', range)],
   [
     2,

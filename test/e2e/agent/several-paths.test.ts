@@ -27,7 +27,7 @@ test('a rollout passes only when the files of all watched paths are right', {
   await cluster.form(1);
   const manage = cluster.client();
   await manage.data.merge('/site', Object.fromEntries(PARTS.map((part) => [part, { value: 'good' }])));
-  await metadctlOk(...words('range set 127.0.1.0/24 --path site=/site'));
+  await metadctlOk(...words('range replace 127.0.1.0/24 --path site=/site'));
   await manage.hosts.put('web', { addresses: ['127.0.2.1'], mapping: { site: '/site' } });
   const guests = ['127.0.1.1', '127.0.2.1'].map((address) => new Guest(cluster.scratch('guest'), address));
   for (const guest of guests) {

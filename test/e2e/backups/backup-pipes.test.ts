@@ -136,20 +136,15 @@ test.each(['backup', 'verify'])(
   },
 );
 
-test.for([
-  { answer: 'n', code: 1, files: [] },
-  { answer: 'y', code: 0, files: ['list'] },
-])(
-  'backup list asks on a terminal, and ends with $code after $answer',
-  skipFor(hasScript ? null : 'script of util-linux is missing'),
-  async ({ answer, code, files }) => {
-    expect(await shell(`script -qec 'metadctl backup list' /dev/null <<< ${answer}`)).toEqual({
-      code,
-      output: expect.stringMatching(/including secrets.*Write a backup to \.\/list\? \[y\/N\]/s),
-    });
-    expect(readdirSync(folder)).toEqual(files);
-  },
-);
+test('backup list is refused, and backup ./list writes a file of that name', async () => {
+  expect(await shell('metadctl backup list')).toEqual({
+    code: 2,
+    output: expect.stringMatching(/no subcommand "list".*including secrets.*pass \.\/list\n$/),
+  });
+  expect(readdirSync(folder)).toEqual([]);
+  expect(await shell('metadctl backup ./list')).toMatchObject({ code: 0 });
+  expect(readdirSync(folder)).toEqual(['list']);
+});
 
 const temporaryEntries = () => readdirSync(temporary, { recursive: true, encoding: 'utf8' });
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { get } from 'node:http';
 import net from 'node:net';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { json, versionOf } from '../../harness/http.ts';
@@ -42,17 +42,6 @@ function shown(output: string, name: string): number {
   if (value === undefined) throw new Error(`there is no ${name} in ${output}`);
   return Number(value);
 }
-
-test('backup list still writes a file of that name, but says so', async () => {
-  const home = process.cwd();
-  process.chdir(cluster.scratch('named'));
-  onTestFinished(() => process.chdir(home));
-  expect(await metadctlOk('backup', ...endpoint(1), 'list')).toMatch(
-    /^metadctl: warning: .* including secrets, to \.\/list; .* metadctl backups PLACE\n/,
-  );
-  expect(await metadctlOk('verify', 'list')).toContain('list is intact');
-  expect(await metadctlOk('backup', './ls', ...endpoint(1))).not.toContain('warning');
-});
 
 describe('a backup', () => {
   test('is taken during writes, and contains everything acknowledged before', async () => {

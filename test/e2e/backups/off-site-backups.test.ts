@@ -360,14 +360,6 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       [failed('other URLs are not supported', 2), 'backup', 'gs://bucket/a/'],
       [failed('expected a path or s3://', 2), 'backup', 's3:/bucket/a/'],
       [failed('a prefix must have', 2), 'backup', 's3://bucket/a/../b'],
-      [
-        failed('does not work with --endpoint', 2),
-        'backup',
-        PLACE,
-        encrypted,
-        '--endpoint',
-        cluster.node(1).addr,
-      ],
       [failed('cannot read [redacted]'), 'verify', PLACE, '--identity', secret],
       [failed('cut:2: this private key is incomplete'), 'verify', PLACE, '--identity', join(folder, 'cut')],
     ] as const) {

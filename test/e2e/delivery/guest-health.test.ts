@@ -95,7 +95,7 @@ test("health and the metrics name a group's invitation that has expired, until i
   expect(await metricsOf(1)).toContain('metad_expiries_due{kind="invitation"} 1');
   await cluster.metadata(LEARNER, `/?min_version=${await cluster.version(1)}`, '10.9.9.9');
   expect(await metricsOf(LEARNER)).toContain('metad_expiries_due{kind="invitation"} 0');
-  await ok(`member revoke ${id}`);
+  await ok(`invitation revoke ${id}`);
   await cluster.converged([1, 2, 3]);
   expect(await ok('check health')).not.toContain('expiry');
 });

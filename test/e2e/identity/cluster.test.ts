@@ -244,7 +244,7 @@ test('a rotation keeps tokens valid; a demotion and a withdrawal do not', async 
   await ctlOk('identity', 'export', folder);
   await ctlOk('identity', 'withdraw', 'all', '--yes');
   expect(await verify(last)).toMatchObject({ code: 1, output: expect.stringContaining('withdrawn') });
-  await ctlOk('identity', 'off', '--yes');
+  await ctlOk('identity', 'disable', '--yes');
   await waitUntil(() => keyFiles(1).length + keyFiles(2).length === 0, 'the voters to delete their keys');
   expect(await ctl('identity', 'export', folder)).toMatchObject({ code: 3 });
   expect(JSON.parse(readFileSync(join(folder, '.well-known/jwks.json'), 'utf8'))).toEqual({ keys: [] });

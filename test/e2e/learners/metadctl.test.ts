@@ -31,15 +31,17 @@ test('invite explains its string, and revoke ends it', async () => {
   expect(made).toMatch(
     /^\S+\n\nThis is the invitation \w{12}, for 1 learner\. It expires at .*\n.*secret.*metad --invitation_file FILE\n.*loopback.*--advertise_cluster\.\n$/,
   );
-  const id = (await ok('member invitations -o value')).trim();
-  expect(await ok('member invitations')).toMatch(new RegExp(`\\n${id} +valid +0 of 1 +0 .* UTC +1d +- `));
-  expect(await ok(`member revoke ${id}`)).toContain('Learners that already joined with it remain members');
-  expect(await ok('member invitations')).toContain(`${id}  revoked`);
-  expect(await through(1, 'member revoke 0123456789ab')).toEqual({
+  const id = (await ok('invitation list -o value')).trim();
+  expect(await ok('invitation list')).toMatch(new RegExp(`\\n${id} +valid +0 of 1 +0 .* UTC +1d +- `));
+  expect(await ok(`invitation revoke ${id}`)).toContain(
+    'Learners that already joined with it remain members',
+  );
+  expect(await ok('invitation list')).toContain(`${id}  revoked`);
+  expect(await through(1, 'invitation revoke 0123456789ab')).toEqual({
     code: 3,
     output: expect.stringContaining('there is no invitation 0123456789ab'),
   });
-  expect(await through(1, `member revoke ${made.split('\n')[0]}`)).toEqual({
+  expect(await through(1, `invitation revoke ${made.split('\n')[0]}`)).toEqual({
     code: 2,
     output: 'metadctl: expected the 12 hex digits of an invitation; see metadctl invitation list\n',
   });
@@ -59,7 +61,7 @@ test('learners join with the value of invite', async () => {
   const text = await ok(
     'member invite --uses never --expires unlimited --remove_after never --reports -o value',
   );
-  const made = JSON.parse(await ok('member invitations -o json')).at(-1);
+  const made = JSON.parse(await ok('invitation list -o json')).at(-1);
   expect(made).toMatchObject({
     uses: null,
     expires: null,

@@ -36,14 +36,16 @@ test('a cluster is founded without a missing machine, which is added later', asy
         : /waiting for node 1 to propose/,
     );
   const endpoint = cluster.endpoints(2);
-  expect(await metadctlFailure('found', ...endpoint, '--without', '1,3')).toMatch(/needs a majority/);
+  expect(await metadctlFailure('member', 'bootstrap', ...endpoint, '--without', '1,3')).toMatch(
+    /needs a majority/,
+  );
   const found = (body: unknown) => cluster.post(2, '/found', body);
   expect((await found({ without: [1, 3] })).text, 'the body counts, too').toMatch(/needs a majority/);
   for (const body of [{ witout: [3] }, { without: 3 }, [3]]) expect((await found(body)).status).toBe(400);
   expect(await metadctlFailure('status', ...cluster.endpoints(2))).toMatch(
     /waiting for node 1 to propose the new cluster/,
   );
-  expect(await metadctlOk('found', ...endpoint, '--without', '3')).toMatch(
+  expect(await metadctlOk('member', 'bootstrap', ...endpoint, '--without', '3')).toMatch(
     /created the cluster .* with nodes 1, 2/,
   );
   for (const id of [1, 2]) await cluster.ready(id);
@@ -67,7 +69,7 @@ test('members with lost disks never found a second cluster, even as a majority',
   await cluster.stop(1);
   for (const id of [2, 3])
     await waits(id, id === 2 ? /node 1 has yet to propose|is waiting for node 1/ : /is waiting for node 1/);
-  const { code } = await metadctl('found', ...cluster.endpoints(2));
+  const { code } = await metadctl('member', 'bootstrap', ...cluster.endpoints(2));
   expect(code).toBe(1);
 
   for (const id of [2, 3]) await cluster.stop(id);
@@ -91,7 +93,7 @@ test('a node that other machines can reach founds a cluster only on request', as
     7,
     /the data directory is empty.*run metadctl member bootstrap, or start the node with --found/,
   );
-  expect(await metadctlOk('found', ...cluster.endpoints(7))).toMatch(/with node 7/);
+  expect(await metadctlOk('member', 'bootstrap', ...cluster.endpoints(7))).toMatch(/with node 7/);
   for (const id of [7, 8]) await waitUntil(() => isReady(id), `node ${id} to be ready`);
   await silent.end('SIGTERM');
   await told.end('SIGTERM');

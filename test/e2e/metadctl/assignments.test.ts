@@ -89,7 +89,7 @@ test.each(['add hv3', 'assign hv1', 'assign --wait', 'assign hv1 --all --wait', 
 test('a new hypervisor gets the networks of another, and holds up a handover until it is forced', async () => {
   await ctl(`gateway add hv2 --managed_bridges br* --out ${files}/hv2`);
   expect(await ctl('gateway assign hv2 --like hv1 --timeout 1s')).toEqual(ended(5, /not yet applied by hv2/));
-  await ctl('gateway off hv2');
+  await ctl('gateway mute hv2');
   await ctl('gateway assign --all --withdraw red');
   await confirm();
   expect(await ctl('gateway assign --all --wait')).toEqual(ended(0, /are marked as off: hv2/));

@@ -51,7 +51,7 @@ test('put stores a value exactly as typed', async () => {
     expect(await run('put', '--', '/x', value)).toMatchObject({ code: 0 });
     expect(await data('/x')).toBe(value);
   }
-  expect(await run('set', '/x', 'a', '--dry-run')).toEqual({
+  expect(await run('put', '/x', 'a', '--dry-run')).toEqual({
     code: 0,
     output: '~ /x  "" → a\nThis change affects 0 hosts.\n',
   });
@@ -130,8 +130,8 @@ test('delete removes a branch, or what a wildcard matches, and asks before it re
   expect((await run('delete', '', '--yes')).code, 'an unset variable').toBe(2);
   expect(await run('delete', '/nodes/*/ip', '--yes')).toMatchObject({ code: 0 });
   expect(await data('/nodes/web-1')).toEqual({ role: 'web' });
-  expect(await run('rm', '/nodes/web-1')).toMatchObject({ code: 0 });
-  expect(await run('rm', '/nodes/web-1')).toMatchObject({ code: 3 });
+  expect(await run('delete', '/nodes/web-1')).toMatchObject({ code: 0 });
+  expect(await run('delete', '/nodes/web-1')).toMatchObject({ code: 3 });
 
   const many = Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`n-${i}`, { ip: 'x', old: 'x' }]));
   await cluster.client().data.replace('/', { nodes: many });
@@ -146,7 +146,7 @@ test('delete removes a branch, or what a wildcard matches, and asks before it re
 });
 
 test('list shows names, and find searches names and values', async () => {
-  expect(await run('ls', '/nodes')).toEqual({ code: 0, output: 'db-1/\ndb-2/\nweb-1/\n' });
+  expect(await run('list', '/nodes')).toEqual({ code: 0, output: 'db-1/\ndb-2/\nweb-1/\n' });
   expect(await run('list', '/nope')).toMatchObject({ code: 3 });
   expect((await run('find', 'WEB')).output).toBe('/nodes/web-1/\n/nodes/web-1/role  web\n');
   expect((await run('find', '10.0.0.8', '-o', 'json')).output).toBe(

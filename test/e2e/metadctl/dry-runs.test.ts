@@ -52,7 +52,7 @@ test('the dry run of a lock-out has a reach and warns', async () => {
 });
 
 test('the dry run of a mapping shows its gains and losses, and warns of a layer without data', async () => {
-  const output = await ok('range set 10.0.8.0/24@blue --path all=/tenants,/tenats --dry-run');
+  const output = await ok('range replace 10.0.8.0/24@blue --path all=/tenants,/tenats --dry-run');
   expect(output).toContain('range 10.0.8.0/24@blue gains 2 values:\n  /tenants/blue/pw\n  /tenants/red/pw\n');
   expect(output).toContain('warning: the mapping target "/tenats" has no data');
   expect(await ok('host edit web-1 --path role=/tenants/red --dry-run')).toContain(

@@ -180,8 +180,8 @@ test('no command selects a host by the name that its VM had at the enrollment', 
 test('export and apply --prune leave enrolled hosts and their data alone, unless the files list them', async () => {
   const { ok, run, boot, folder, file, names } = await open();
   const name = await boot(1, 'web');
-  await ok(`set /nodes/${name}/role web`);
-  await ok('set /nodes/db/role db');
+  await ok(`put /nodes/${name}/role web`);
+  await ok('put /nodes/db/role db');
   const exported = join(folder, 'export');
   expect(await ok(`export ${exported}`)).toContain('omit 1 enrolled host');
   for (const path of [`hosts/${name}.yaml`, `cloud-init/${name}`, `data/nodes/${name}.yaml`])
@@ -192,7 +192,7 @@ test('export and apply --prune leave enrolled hosts and their data alone, unless
   );
 
   // Its name only looks like that of an enrolled host.
-  await ok('set /nodes/vm-525400000013/role old');
+  await ok('put /nodes/vm-525400000013/role old');
   const other = file('other.json', { data: { nodes: { new: { role: 'new' } } } });
   await ok(`apply ${other} --prune /nodes --yes`);
   expect(JSON.parse(await ok('get /nodes -o json'))).toEqual({
@@ -234,7 +234,7 @@ test('host prune removes the hosts of deleted VMs with their data, in one write 
   const { node, ok, run, boot, prune, hypervisor, names } = await open();
   expect(await prune()).toMatchObject({ code: 0, output: expect.stringContaining('Nothing to change') });
   const [stays, ...gone] = [await boot(1, 'stays'), await boot(2, 'gone\u202e'), await boot(3, 'gone too')];
-  for (const name of [stays, gone[0]]) await ok(`set /nodes/${name}/role web`);
+  for (const name of [stays, gone[0]]) await ok(`put /nodes/${name}/role web`);
   hypervisor.vms = new Set([1]);
   const version = node.replica.version();
   hypervisor.problem = 'no quorum';

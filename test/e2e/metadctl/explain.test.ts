@@ -58,7 +58,7 @@ test('without rules, the mapping decides', async () => {
 test('explain names the range and the layer of each value, in a network too', async () => {
   await cluster.client().data.merge('/sites/a', { ntp: 'n', port: '1', secret: 'z' });
   const flags = ['--path', 'config=/sites/a,/roles/web', '--forbid', '/roles/web/secret'];
-  expect(await run('range', 'set', '10.0.8.0/24@red', ...flags)).toMatchObject({ code: 0 });
+  expect(await run('range', 'replace', '10.0.8.0/24@red', ...flags)).toMatchObject({ code: 0 });
   expect((await run('range', 'list', '--network', 'blue')).output).toContain(
     'There are no ranges in the network blue.',
   );

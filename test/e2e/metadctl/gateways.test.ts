@@ -19,27 +19,25 @@ const TRUSTED = new X509Certificate(CA).fingerprint256.replaceAll(':', '').toLow
 function gateway(name: string, more: Partial<GatewayDetails> = {}): GatewayDetails {
   return {
     ...{ name, state: 'up', problems: [], removed: false, markedOff: null, lastContactMs: 500 },
-    ...{ addresses: ['10.0.0.21'], key: null, release: '0.7.0', guard: true, authorities: [TRUSTED] },
+    ...{ addresses: ['10.0.0.21'], key: null, release: '0.10.0', guard: true, authorities: [TRUSTED] },
     counts: { served: 1, unserved: 0, ignored: 0 },
     ...{ nics: [], warnings: [], ...more },
   };
 }
 
-const OF_OLD_RELEASE = { release: null, guard: null, authorities: null, counts: null };
+const WITHOUT_REPORT = { release: null, guard: null, authorities: null, counts: null };
 
-/** A node whose answers about conditions come from `told.gateways`. Null stands for release 0.6.0. */
+/** A node whose answers about conditions come from `told.gateways`. */
 async function open() {
   const node = new ObservedNode();
   const folder = mkdtempSync(join(tmpdir(), 'metad-gateways-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const told: { gateways: GatewayDetails[] | null } = { gateways: null };
+  const told: { gateways: GatewayDetails[] } = { gateways: [] };
   const { port } = await listening((request, response) => {
     const [found, name] = /^\/v1\/gateway-status(?:\/(\w+))?/.exec(request.url ?? '') ?? [];
     if (found === undefined) return node.apps.manage.listener(request, response);
     const { gateways } = told;
-    const body = name
-      ? gateways?.find((one) => one.name === name)
-      : gateways && { gateways, unresponsive: [] };
+    const body = name ? gateways.find((one) => one.name === name) : { gateways, unresponsive: [] };
     response.writeHead(body ? 200 : 404, { 'content-type': 'application/json' });
     response.end(JSON.stringify(body ?? { code: 404, type: 'ERROR', message: 'Not found' }));
   });
@@ -71,12 +69,10 @@ test('gateway add writes prefer and fixed_nodes only if it is told to', async ()
 test('gateway list adds the condition beside the key in use, and --keep_newest warns if that is revoked', async () => {
   const { add, run, told } = await open();
   const [old, newest] = [await add(), await add()];
-  expect((await run('gateway list')).output).toMatch(/^NAME +KEY +CREATED +EXPIRES +NETWORKS\n/);
-  expect((await run('gateway show hv1')).output).toContain('upgrade all nodes');
   told.gateways = [gateway('hv1', { key: old.key })];
   const { output } = await run('gateway list');
   expect(output).toMatch(
-    RegExp(`${old.key.slice(0, 12)} .* lan +up +0s ago +0.7.0 +\\w{12} +in place +1 served`),
+    RegExp(`${old.key.slice(0, 12)} .* lan +up +0s ago +0.10.0 +\\w{12} +in place +1 served`),
   );
   expect(output).toMatch(RegExp(`${newest.key.slice(0, 12)} .* lan +unused`));
   expect((await run('gateway list -o value')).output.trim()).toBe('hv1');
@@ -124,7 +120,6 @@ test('check ca passes only if each gateway that should run trusts the CA', async
     const { code, output } = await run(`check ca ${ca}`);
     return `${code} ${output}`;
   };
-  expect(await run(`check ca ${ca}`)).toMatchObject({ code: 1 });
   expect(await check()).toMatch(/^0 ok +the CA is trusted by 1 of 1 gateway/);
   expect(await check(gateway('a', { state: 'off' }), gateway('b', { state: 'new' }))).toMatch(
     /^0 WARNING +a: it is off.*\nWARNING +b: it was never installed/,
@@ -134,7 +129,7 @@ test('check ca passes only if each gateway that should run trusts the CA', async
     { state: 'unknown' },
     { state: 'refused' },
     { problems: [{ kind: 'shared', message: '' }] },
-    OF_OLD_RELEASE,
+    WITHOUT_REPORT,
     { authorities: [] },
     { authorities: ['0'.repeat(64)] },
   ];
@@ -161,7 +156,7 @@ test('health names gateways that are off or were never installed, without a warn
   expect(await findingsOf([])).toEqual([]);
   expect(
     await findingsOf([
-      gateway('a', OF_OLD_RELEASE),
+      gateway('a', WITHOUT_REPORT),
       gateway('b', { state: 'new' }),
       gateway('c', { state: 'off' }),
     ]),
@@ -169,7 +164,7 @@ test('health names gateways that are off or were never installed, without a warn
 });
 
 test.each([
-  ['notFound', 0],
+  ['notFound', 1],
   ['forbidden', 0],
   ['unavailable', 1],
 ] as const)('after the error %s, health has %i warnings about gateways', async (kind, count) => {

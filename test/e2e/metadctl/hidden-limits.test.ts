@@ -5,14 +5,14 @@ import { useCluster } from '../../harness/cluster.ts';
 import type { Ran } from '../../harness/metadctl.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 
-// The feature level or a credential can keep metadctl from removing a hidden value. It must then say so.
+// A credential can keep metadctl from removing a hidden value. It must then say so.
 
 const SECRET = 'correct-horse-battery-staple';
 const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
 const cluster = useCluster();
 const admin = () => cluster.client([1], { token: TOKEN });
 
-beforeAll(() => cluster.form(1, '--max_feature_level', '3', '--manage_token', TOKEN));
+beforeAll(() => cluster.form(1, '--manage_token', TOKEN));
 beforeEach(async () => {
   await admin().data.replace('/', { r: SECRET });
 });
@@ -44,13 +44,4 @@ test.for(['/', '/r/team'])(
 test('put is refused below a value that the credential may not remove', async () => {
   expect(await run(await teamToken('/'), 'put /r/team/a x')).toMatchObject({ code: 1 });
   expect(await admin().data.get('/r')).toMatchObject({ value: SECRET });
-});
-
-test('below feature level 4, erase names the hidden values that stay', async () => {
-  await admin().data.merge('/r/team/a', 'x');
-  const { output } = await run(TOKEN, 'erase /r --yes');
-  expect(output).toContain(
-    'warning: the erase leaves 1 hidden value: /r; delete the path with all its children first',
-  );
-  expect(output).toContain('Hidden values were not erased.');
 });

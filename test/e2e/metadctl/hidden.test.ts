@@ -1,9 +1,6 @@
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { planChanges } from '../../../packages/cluster-api/src/tools/metadctl/data/data-changes.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
@@ -139,37 +136,4 @@ test('an erase removes a hidden value from all files and from new backups', asyn
   const backups = cluster.scratch('backups');
   await run(`backup ${join(backups, 'new')}`);
   expect([...filesWith(secret, cluster.node(1).dataDir), ...filesWith(secret, backups)]).toEqual([]);
-});
-
-/** Runs commands through a proxy that lacks the route for hidden values, as release 0.3.0 does. */
-async function earlierNode(): Promise<typeof run> {
-  const server = http.createServer((request, response) => {
-    const { url: path = '', method, headers } = request;
-    if (path.startsWith('/v1/hidden')) return void response.writeHead(404).end();
-    const target = { host: '127.0.0.1', port: cluster.node(1).ports.manage, path, method, headers };
-    request.pipe(
-      http.request(target, (answer) =>
-        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
-      ),
-    );
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
-  return (line) =>
-    metadctl(...line.split(' '), '--endpoints', `127.0.0.1:${(server.address() as AddressInfo).port}`);
-}
-
-test("no hidden value comes back through a node that can't list them", async () => {
-  const runEarlier = await earlierNode();
-  for (const line of [
-    'delete /r/password/a/b',
-    'delete /r/*/a --yes',
-    `apply ${fileWith('data: {other: 1}')} --prune /r/password/a --yes`,
-  ]) {
-    await data().merge('/r/stays', 'y');
-    await hide('/r/password', { 'a/b': 'x' });
-    expect(await runEarlier(line)).toMatchObject({ code: 0 });
-    expect(await data().get('/r')).toEqual(expect.objectContaining({ value: { stays: 'y' } }));
-  }
-  expect((await runEarlier('find nowhere')).output).toContain("can't search hidden values");
 });

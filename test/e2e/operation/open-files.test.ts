@@ -91,8 +91,6 @@ test('metrics show each limit, and follow the naming rules of Prometheus', async
   const { text } = await cluster.manage(1, 'GET', '/metrics');
   const types = [...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)];
   expect(types.length).toBeGreaterThan(50);
-  const isDeprecated = (name = '') => /^nodejs_active_(handles|requests|resources)_total$/.test(name);
-  for (const [, name, type] of types.filter(([, name]) => !isDeprecated(name)))
-    expect(name?.endsWith('_total'), name).toBe(type === 'counter');
+  for (const [, name, type] of types) expect(name?.endsWith('_total'), name).toBe(type === 'counter');
   expect(new Set(types.map(([, name]) => name)).size, 'each has one type').toBe(types.length);
 });

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { LONG_ONLY } from '../../skips.ts';
 import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
 import { InstalledSite, PACKAGE, SHARE } from './site.ts';
@@ -23,50 +24,96 @@ function daysAgo(days: number): string {
   return `NODE_OPTIONS="--import=data:text/javascript,Date.now=(n=>()=>n()-${days * DAY_MS})(Date.now)"`;
 }
 
-test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLOW, async () => {
-  const lab = await Lab.open();
-  const site = new InstalledSite(lab);
-  lab.buildOldRelease();
-  await site.ok(`apt-get install old.deb; ${daysAgo(400)} metadctl cert ca --dir pki`);
-  await site.ok(`metadctl init ${THREE.join(' ')} --ssh admin --package old.deb`);
-  await site.addGuests();
-  for (const [at, address] of THREE.entries()) {
+test(
+  'one command revives an expired cluster of the previous release, and one upgrades it',
+  SLOW,
+  async () => {
+    const lab = await Lab.open();
+    const site = new InstalledSite(lab);
+    lab.buildOldRelease();
+    await site.ok(`apt-get install old.deb; ${daysAgo(400)} metadctl cert ca --dir pki`);
+    await site.ok(`metadctl init ${THREE.join(' ')} --ssh admin --package old.deb`);
+    await site.addGuests();
+    for (const [at, address] of THREE.entries()) {
+      await site.ok(
+        `${daysAgo(400)} metadctl cert node --dir pki --id ${at + 1} --address ${address},name.example --force`,
+      );
+      await lab.ok(
+        address,
+        `systemctl kill; cat ${lab.path(OPERATOR, `home/pki/node-${at + 1}.crt`)} > /etc/metad/node-${at + 1}.crt`,
+      );
+    }
+    await site.ok('apt-get install metad.deb');
+    expect(await site.run(`metadctl cluster upgrade ${PACKAGE}`)).toEqual(
+      refusal(/no member of the cluster responds: .*ECONNREFUSED/, 5),
+    );
+
+    expect(await site.ok('metadctl cluster renew --ssh admin --days 365')).toContain('the cluster works');
+    await site.expectWorking(THREE);
+    expect(
+      new X509Certificate(lab.read('10.0.0.2', 'etc/metad/node-2.crt')).checkHost('name.example'),
+    ).toBeDefined();
+
+    await lab.ok('10.0.0.3', 'systemctl kill');
+    const before = await site.files(...THREE);
+    expect(await site.run(`metadctl cluster upgrade 10.0.0.1 ${PACKAGE}`)).toEqual(
+      refusal(/restart of node 1 would cost the cluster its quorum/),
+    );
+    expect(await site.files(...THREE)).toBe(before);
+    expect(await site.ok(`metadctl cluster upgrade ${PACKAGE}`)).toMatch(
+      /^wrote pki\/backups\/.*\n10\.0\.0\.3 runs .*last only a year/ms,
+    );
+    expect(await site.ok('metadctl status')).not.toContain(` ${PREVIOUS_RELEASE.version} `);
+    expect(await site.ok(`metadctl cluster upgrade ${PACKAGE} --renew`)).not.toContain('wrote');
+    expect(daysLeft(lab.read('10.0.0.1', 'etc/metad/node-1.crt'))).toBe(3650 - 400);
+    await site.expectWorking(THREE);
+    expect(await site.run('metadctl cluster upgrade --package old.deb')).toEqual(
+      refusal(RegExp(`which is newer than ${PREVIOUS_RELEASE.version}`)),
+    );
+  },
+);
+
+test(
+  'an upgrade refuses a cluster below feature level 9, or of a release that is too old',
+  SLOW,
+  async () => {
+    const [one = ''] = THREE;
+    const site = new InstalledSite(await Lab.open());
+    const { lab } = site;
+    lab.buildOldRelease();
     await site.ok(
-      `${daysAgo(400)} metadctl cert node --dir pki --id ${at + 1} --address ${address},name.example --force`,
+      `apt-get install old.deb; METAD_MAX_FEATURE_LEVEL=8 metadctl init ${one} --ssh admin --package old.deb`,
     );
-    await lab.ok(
-      address,
-      `systemctl kill; cat ${lab.path(OPERATOR, `home/pki/node-${at + 1}.crt`)} > /etc/metad/node-${at + 1}.crt`,
+    await site.ok('apt-get install metad.deb');
+    const upgrade = `metadctl cluster upgrade ${PACKAGE} --force`;
+    expect(await site.run(upgrade)).toEqual(
+      refusal(
+        /nothing was changed, because the cluster has feature level 8.*remove the setting max_feature_level/,
+      ),
     );
-  }
-  await site.ok('apt-get install metad.deb');
-  expect(await site.run(`metadctl cluster upgrade ${PACKAGE}`)).toEqual(
-    refusal(/no member of the cluster responds: .*ECONNREFUSED/, 5),
-  );
 
-  expect(await site.ok('metadctl cluster renew --ssh admin --days 365')).toContain('the cluster works');
-  await site.expectWorking(THREE);
-  expect(
-    new X509Certificate(lab.read('10.0.0.2', 'etc/metad/node-2.crt')).checkHost('name.example'),
-  ).toBeDefined();
-
-  await lab.ok('10.0.0.3', 'systemctl kill');
-  const before = await site.files(...THREE);
-  expect(await site.run(`metadctl cluster upgrade 10.0.0.1 ${PACKAGE}`)).toEqual(
-    refusal(/restart of node 1 would cost the cluster its quorum/),
-  );
-  expect(await site.files(...THREE)).toBe(before);
-  expect(await site.ok(`metadctl cluster upgrade ${PACKAGE}`)).toMatch(
-    /^wrote pki\/backups\/.*\n10\.0\.0\.3 runs .*last only a year/ms,
-  );
-  expect((await site.ok('metadctl status')).match(/ 0\.6\.0 /g)).toBeNull();
-  expect(await site.ok(`metadctl cluster upgrade ${PACKAGE} --renew`)).not.toContain('wrote');
-  expect(daysLeft(lab.read('10.0.0.1', 'etc/metad/node-1.crt'))).toBe(3650 - 400);
-  await site.expectWorking(THREE);
-  expect(await site.run('metadctl cluster upgrade --package old.deb')).toEqual(
-    refusal(/which is newer than 0\.6\.0/),
-  );
-});
+    // No older release is built, so a server with the node's certificate reports one.
+    writeFileSync(
+      lab.path(one, 'home/old-node.mjs'),
+      `import { readFileSync } from 'node:fs';
+    import { createServer } from 'node:https';
+    const [cert, key] = ['crt', 'key'].map((ending) => readFileSync('/etc/metad/node-1.' + ending));
+    const status = JSON.stringify({ Ok: { id: 1, release: '0.9.0', membership_config: {} } });
+    createServer({ cert, key }, (_, response) => response.end(status)).listen(9611, '${one}');`,
+    );
+    await lab.ok(one, 'systemctl stop metad; setsid "$NODE" old-node.mjs > /dev/null 2>&1 &');
+    await site.ok(
+      `curl -sS --cacert pki/ca.crt --retry 30 --retry-delay 1 --retry-connrefused https://${one}:9611`,
+    );
+    expect(await site.run(upgrade)).toEqual(
+      refusal(
+        /node 1 runs a release older than 0\.10\.0; upgrade all nodes to 0\.10\.0 first, or stop all/,
+        1,
+      ),
+    );
+    expect(lab.read(one, 'etc/metad.release').trim()).toBe(PREVIOUS_RELEASE.version);
+  },
+);
 
 test('all machines are lost, and one command restores the cluster at other addresses', SLOW, async () => {
   const site = await InstalledSite.open();

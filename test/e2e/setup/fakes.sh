@@ -80,7 +80,7 @@ case $name in
     sed "s/network: [^,}]*/&, bridge: $4/" "$2" > /etc/metad-gateway/gateway.yaml
     echo 'the gateway runs' ;;
   metad | metadctl)
-    if grep -sqx 0.6.0 /etc/metad.release; then NODE=$OLD_RELEASE/node_modules/.bin/node SOURCE=$OLD_RELEASE
+    if grep -sqx "$OLD_VERSION" /etc/metad.release; then NODE=$OLD_RELEASE/node_modules/.bin/node SOURCE=$OLD_RELEASE
     elif [ "$name" = metadctl ]; then crash=(--import "$SOURCE/test/e2e/setup/crash.mjs"); fi
     exec "$NODE" "${crash[@]}" "$SOURCE/packages/cluster-api/bin/$name.js" "$@" ;;
 esac

@@ -5,8 +5,9 @@ import { isLong, seeds } from '../../effort.ts';
 import { NEEDS_ROOT } from './lab.ts';
 import { InstalledSite, PACKAGE, SHARE } from './site.ts';
 
-// Runs the `cluster` commands in a random order on a cluster of release 0.6.0. Each is killed at a random moment, with or
-// without the scripts that it has started, and must then complete. Whenever it has, the guests must read the last write.
+// Runs the `cluster` commands in a random order on a cluster of the previous release. Each is killed at a random moment,
+// with or without the scripts that it has started, and must then complete. Whenever it has, the guests must read the last
+// write.
 
 const MACHINES = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'];
 const LEARNER = '10.0.0.6';

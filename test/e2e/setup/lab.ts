@@ -2,11 +2,11 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
-import { buildRelease } from '../../harness/earlier-releases.ts';
 import type { Ran } from '../../harness/metadctl.ts';
+import { buildPreviousRelease, PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { testEnvironment } from '../../harness/script-process.ts';
 import { ROOT } from '../../parts.ts';
 import { skipFor } from '../../skips.ts';
@@ -85,14 +85,14 @@ export class Lab {
     writeFileSync(this.path(machine, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\n');
     writeFileSync(this.path(machine, 'etc/group'), 'root:x:0:\n');
     writeFileSync(this.path(machine, 'etc/hosts'), '10.0.0.1 one.example\n');
-    for (const [name, release] of Object.entries({ metad: PACKAGE_VERSION, old: '0.6.0' }))
+    for (const [name, release] of Object.entries({ metad: PACKAGE_VERSION, old: PREVIOUS_RELEASE.version }))
       writeFileSync(this.path(machine, `home/${name}.deb`), `!<arch>\ndebian-binary\n${release}\nmetad`);
     symlinkSync(this.path('share'), this.path(machine, 'lib/share'));
   }
 
-  /** Lets a machine run release 0.6.0, once it has installed old.deb. */
+  /** Lets a machine run the previous release, once it has installed old.deb. */
   buildOldRelease(): void {
-    this.#oldRelease = dirname(buildRelease('0.6.0'));
+    this.#oldRelease = buildPreviousRelease().directory;
   }
 
   path(...names: readonly string[]): string {
@@ -119,6 +119,7 @@ export class Lab {
       LAB: this.#folder,
       SOURCE: ROOT,
       OLD_RELEASE: this.#oldRelease,
+      OLD_VERSION: PREVIOUS_RELEASE.version,
       NODE: process.execPath,
     };
     return new Promise((resolve) => {

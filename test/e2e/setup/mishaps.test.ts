@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { LONG_ONLY } from '../../skips.ts';
 import { NEEDS_ROOT, OPERATOR } from './lab.ts';
 import { InstalledSite, PACKAGE, SHARE } from './site.ts';
@@ -318,11 +319,11 @@ test(
   },
 );
 
-test('after the feature level has risen, a restore goes back to the old release', LONG, async () => {
+test('after an upgrade, a restore goes back to the previous release', LONG, async () => {
   const site = await InstalledSite.open(ONE, 'old.deb');
   await site.ok(`metadctl cluster upgrade ${PACKAGE}`);
   await site.lab.ok(ONE, 'systemctl stop metad; apt-get install old.deb');
   await site.ok('metadctl cluster restore pki/backups --yes');
-  expect(await site.ok('metadctl status')).toContain(' 0.6.0 ');
+  expect(await site.ok('metadctl status')).toContain(` ${PREVIOUS_RELEASE.version} `);
   await site.expectWorking([ONE]);
 });

@@ -32,15 +32,44 @@ test('the top-level help has one line for each command, with its name and a summ
   );
 });
 
-test('no help shows an alias', () => {
-  const aliased = withDescendants(program).filter((command) => command.aliases().length > 0);
-  expect(aliased.map((command) => command.name())).toContain('delete');
-  for (const command of aliased)
-    expect(helpOf(command) + helpOf(command.parent ?? program)).not.toContain(`${command.name()}|`);
+test('each command has one name, and none is hidden', () => {
+  const all = withDescendants(program);
+  expect(all.flatMap((command) => command.aliases())).toEqual([]);
+  const hidden = all.flatMap((parent) => parent.commands.filter((one) => !all.includes(one)));
+  expect(hidden.map((command) => command.name())).toEqual(['complete']);
 });
 
 test('only flags of the server are shown with underscores', () => {
   const help = withDescendants(program).map(helpOf).join('');
   expect(help).toContain('--dry-run');
   expect(help.match(/(?<!metad\s+)--[a-z-]+_\w+/g)).toBeNull();
+});
+
+function helpFor(line: string): string {
+  const child = (parent: Command, name: string) =>
+    parent.commands.find((one) => one.name() === name) ?? expect.unreachable(name);
+  return helpOf(line.split(' ').reduce(child, program));
+}
+
+test("the help has a command's own options before those of the connection", () => {
+  expect(helpFor('member add')).toMatch(
+    /\nOptions:\n {2}--learner.*--help.*\nCommon options:\n {2}--endpoints/s,
+  );
+});
+
+test.each([
+  ['member', 'cluster'],
+  ['member add', 'init --add'],
+  ['member add', 'member invite'],
+  ['member invite', 'cluster add-learner'],
+  ['member replace', 'cluster replace'],
+  ['member move', 'cluster move'],
+  ['restore', 'cluster restore'],
+  ['backup', 'backups'],
+  ['backups', 'backup-place list'],
+  ['backup-place', 'backups'],
+  ['range replace', 'range edit'],
+  ['invitation', 'member invite'],
+])('the help of %s refers to the related command %s', (command, related) => {
+  expect(helpFor(command).replace(/\s+/g, ' ')).toContain(`metadctl ${related}`);
 });

@@ -3,7 +3,6 @@ import { Command, InvalidArgumentError } from 'commander';
 import { withoutSecrets } from '../../../common/process/hidden-secrets.ts';
 import { describePlace } from '../../shared/last-backup.ts';
 import { formatSpan, printable } from '../../shared/text.ts';
-import { CommandError, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -57,7 +56,7 @@ export function parsePlaceName(text: string): string {
 }
 
 async function list(session: ManageSession): Promise<void> {
-  const places = await readPlaces(session);
+  const { backup_places: places } = await session.client.cluster.lastBackup({ signal: session.signal });
   const rows = places.map((place) => [
     printable(place.name),
     place.watched ? formatSpan(place.every_seconds * 1000) : '-',
@@ -82,17 +81,5 @@ async function retire(name: string, session: ManageSession): Promise<void> {
         `retired the backup place ${name}; the cluster no longer expects backups there, and existing backups are kept`,
       value: () => name,
     },
-  );
-}
-
-async function readPlaces({ client, signal }: ManageSession) {
-  try {
-    const { backup_places: places } = await client.cluster.lastBackup({ signal });
-    if (places) return places;
-  } catch (error) {
-    if (statusOf(error) !== 404) throw error;
-  }
-  throw new CommandError(
-    'backup records for each folder or bucket need feature level 6; upgrade all nodes, and check the level with metadctl status',
   );
 }

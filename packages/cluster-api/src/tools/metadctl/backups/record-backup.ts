@@ -18,7 +18,7 @@ export interface RecordOptions extends Pick<ManageSession, 'signal' | 'print' | 
   readonly everyMs: number | undefined;
 }
 
-/** What the cluster reports before a backup. A node of release 0.4.0 or earlier reports none of this. */
+/** What the cluster reports before a backup. */
 export interface BackupStatus {
   readonly cluster: string | null;
   /**
@@ -28,34 +28,24 @@ export interface BackupStatus {
    */
   readonly now?: (() => number) | undefined;
   readonly last: LastBackup | null;
-  /** Null: the cluster is below feature level 6, and has only `last`. */
-  readonly places: readonly BackupPlace[] | null;
+  readonly places: readonly BackupPlace[];
 }
 
 /** Until `--every` has named a period, the cluster expects a backup each day. */
 const USUAL_PERIOD_S = 86_400;
 
 export async function readBackupStatus({ cluster, signal, warn }: RecordOptions): Promise<BackupStatus> {
-  try {
-    const answer = await cluster.lastBackup({ signal });
-    const status = {
-      cluster: answer.cluster,
-      last: answer.last_backup,
-      places: answer.backup_places ?? null,
-    };
-    if (answer.now === null) return status;
-    const offset = Date.parse(answer.now) - performance.now();
-    const now = (): number => offset + performance.now();
-    const skew = Date.now() - now();
-    if (Math.abs(skew) > MAX_SKEW_MS)
-      warn(
-        `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which is used for backup timestamps; check the clock synchronization`,
-      );
-    return { ...status, now };
-  } catch (error) {
-    if (statusOf(error) === 404) return { cluster: null, last: null, places: null };
-    throw error;
-  }
+  const answer = await cluster.lastBackup({ signal });
+  const status = { cluster: answer.cluster, last: answer.last_backup, places: answer.backup_places };
+  if (answer.now === null) return status;
+  const offset = Date.parse(answer.now) - performance.now();
+  const now = (): number => offset + performance.now();
+  const skew = Date.now() - now();
+  if (Math.abs(skew) > MAX_SKEW_MS)
+    warn(
+      `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which is used for backup timestamps; check the clock synchronization`,
+    );
+  return { ...status, now };
 }
 
 interface NewBackup {
@@ -65,7 +55,7 @@ interface NewBackup {
 }
 
 /**
- * Records a stored backup, under its backup location if the cluster supports that. A failure is only a warning.
+ * Records a stored backup, under its backup location if that has a valid name. A failure is only a warning.
  *
  * A restore keeps the records. They then have another cluster's id and are considered overdue, which is right: the
  * restored cluster refuses the credential of the backup timers until it is renewed.
@@ -77,10 +67,10 @@ export async function recordBackup(
 ): Promise<{ readonly recorded: boolean; readonly place: string | null }> {
   const { cluster, everyMs, signal, print, warn } = options;
   const name = await choosePlace(status, options);
-  const own = status.places?.find((place) => place.name === name);
+  const own = status.places.find((place) => place.name === name);
   // If this place has no record yet, all records are checked: the folder may be the empty mount point of a share that
   // has one.
-  warnOfMissing(own ? [own] : [status.last ?? [], status.places ?? []].flat(), backup, status, options);
+  warnOfMissing(own ? [own] : [status.last ?? [], status.places].flat(), backup, status, options);
   const every_seconds = everyMs === undefined ? usualPeriodOf(own, status) : everyMs / 1000;
   const record = { ...backup.record, every_seconds };
   const scheduled = everyMs !== undefined || options.place !== undefined;
@@ -102,8 +92,7 @@ export async function recordBackup(
     return { recorded: true, place };
   } catch (error) {
     signal.throwIfAborted();
-    const reason =
-      statusOf(error) === 404 ? 'the node runs an earlier release; upgrade all nodes' : reasonOf(error);
+    const reason = reasonOf(error);
     const isUnknown = Object(error).kind === 'unknownOutcome';
     warn(
       isUnknown
@@ -121,10 +110,6 @@ async function choosePlace(
   { places }: BackupStatus,
   { target, place, warn }: RecordOptions,
 ): Promise<string | null> {
-  if (places === null) {
-    if (place !== undefined) warn(`${NO_PLACE}: --place needs feature level 6; upgrade all nodes`);
-    return null;
-  }
   try {
     return place ?? (await target.placeName(places.map(({ name }) => name)));
   } catch (error) {

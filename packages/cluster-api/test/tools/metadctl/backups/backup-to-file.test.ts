@@ -83,16 +83,15 @@ test('a node that finds itself damaged is passed over', async () => {
   const options = { file, replaces: false, local: false, signal: interrupt.signal, output: 'json' } as const;
   await backUp(client.cluster, { ...options, print: say, warn: say });
   const [warning, report = ''] = said;
-  expect(warning).toMatch(/^no quorum has confirmed this backup.* need feature level 6/);
+  expect(warning).toMatch(/^no quorum has confirmed this backup.* run metadctl check data$/);
   expect(JSON.parse(report)).toMatchObject({ local: false, confirmed_by: [] });
 });
 
 const BUSY = { message: 'busy', details: { cause: 'busy', remedy: 'waitForBackup' } };
-const BUSY_IN_0_5 = { message: 'another backup of this node is in progress: try again later' };
 
 test.each([
   ['with a quorum', [BUSY], ['linearizable', 'linearizable']],
-  ['without one', [{ message: 'no quorum' }, BUSY_IN_0_5], ['linearizable', 'local', 'local']],
+  ['without one', [{ message: 'no quorum' }, BUSY], ['linearizable', 'local', 'local']],
 ])('the backup of another job is waited for, %s', async (_, refusals, expected) => {
   const asked: unknown[] = [];
   const url = await port((request, response) => {
