@@ -48,7 +48,6 @@ export const NODE_EVENTS = [
   'precondition failed',
   'wrong answer of a drifted node',
   'write forwarded with a ticket',
-  'write forwarded without a ticket',
   'ticket sent again',
   'ticket arrived again',
   'read served',

@@ -122,7 +122,7 @@ export class VirtualTransport implements Omit<PeerTransport, 'stop'> {
         this.#sentTickets.has(ticket.serial) ? 'ticket sent again' : 'write forwarded with a ticket',
       );
       this.#sentTickets.add(ticket.serial);
-    } else if (call.type === 'propose') process.met('write forwarded without a ticket');
+    }
     return connection.call(call, timeoutMs);
   }
 
