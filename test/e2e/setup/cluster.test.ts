@@ -36,7 +36,7 @@ test(
     await site.addGuests();
     for (const [at, address] of THREE.entries()) {
       await site.ok(
-        `${daysAgo(400)} metadctl cert node --dir pki --id ${at + 1} --address ${address},name.example --force`,
+        `${daysAgo(400)} metadctl cert node --dir pki --id ${at + 1} --address ${address},name.example --days 365 --force`,
       );
       await lab.ok(
         address,
