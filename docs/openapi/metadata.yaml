@@ -103,7 +103,7 @@ components:
         }
       X-Metad-Warning:
         {
-          description: A JSON array with a warning message. Sent if a long poll has an invalid `prev_version`,
+          description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll,
           schema: { type: string },
         }
       X-Metad-Last-State:

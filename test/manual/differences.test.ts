@@ -77,10 +77,12 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
   'an exact rule beside a rule with *: leaves the wildcard rule in effect for sibling paths': [
     ['rules-exact-sibling-does-not-lift-a-wildcard'],
   ],
-  'the parameter hosts or subs on a write that does not use it: is rejected with 400': [
+  'a write with an unknown parameter, or a DELETE with a body: is rejected with 400': [
     async () => {
       expect((await manage('DELETE', '/v1/mapping?hosts=10.0.0.1')).status).toBe(400);
       expect((await manage('DELETE', '/v1/rule?subs=10.0.0.1')).status).toBe(400);
+      expect((await manage('DELETE', '/v1/data?dry_run=true')).status).toBe(400);
+      expect((await manage('DELETE', '/v1/data', '["a"]')).status).toBe(400);
       expect((await manage('PUT', '/v1/data?subs=a', '{"a":"1"}')).status).toBe(400);
     },
   ],

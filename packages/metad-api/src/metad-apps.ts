@@ -177,8 +177,8 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly onUnidentified?: (peer: string, reason: string) => void;
   /** Called for each metadata read whose `wait` is neither `true` nor `false`. `value` is the client's text. */
   readonly onIgnoredWait?: (client: string | null, value: string) => void;
-  /** Called for each long poll whose `prev_version` is not a version. `value` is the client's text. */
-  readonly onIgnoredVersion?: (client: string | null, value: string) => void;
+  /** Called for each long poll with a version that is not understood. `parameter` is the client's text. */
+  readonly onIgnoredVersion?: (client: string | null, parameter: string) => void;
   /**
    * Responses are marked as stale when no read barrier has succeeded for this long. Default: no limit, and the node
    * passes no periodic read barriers.

@@ -53,7 +53,7 @@ const longPath = 'n'.repeat(3000);
 test('a wait that is not "true" is answered at once, counted, and logged a few times', async () => {
   const values = ['%1B[2J%0A5m', ...Array.from({ length: 29 }, () => '5m'), 'false'];
   for (const value of values)
-    expect((await cluster.metadata(1, `/kept?index=7&wait=${value}`, client)).status).toBe(200);
+    expect((await cluster.metadata(1, `/kept?wait=${value}`, client)).status).toBe(200);
   expect((await cluster.manage(1, 'GET', '/metrics')).text).toMatch(/^metad_wait_ignored_total 30$/m);
   const lines = () => cluster.process(1).log.match(/ignored wait=\S+ from 192\.0\.2\.7(?=.*wait=true)/g);
   await expect.poll(lines).toHaveLength(10);
@@ -70,8 +70,8 @@ test('a long poll with an invalid prev_version gets a warning, which is also log
   for (const value of ['', '0', '1'])
     expect((await poll(value)).headers).not.toHaveProperty('x-metad-warning');
   await expect
-    .poll(() => cluster.process(1).log.match(/ignored prev_version=\S* from [\d.]+/g))
-    .toEqual([`ignored prev_version=undefined%0A from ${client}`]);
+    .poll(() => cluster.process(1).log.match(/ignored the parameter \S* from [\d.]+/g))
+    .toEqual([`ignored the parameter prev_version from ${client}`]);
 });
 
 test('a long poll with an invalid version header gets a warning', async () => {
@@ -80,7 +80,7 @@ test('a long poll with an invalid version header gets a warning', async () => {
     const path = '/kept?wait=true&timeout=0.01';
     return (await send({ port: cluster.node(1).ports.metadata, path, headers })).headers['x-metad-warning'];
   };
-  expect(await warningFor('undefined')).toContain('the request header X-Metad-Version');
+  expect(await warningFor('undefined')).toContain('is not understood');
   for (const value of ['', '0', '1']) expect(await warningFor(value)).toBeUndefined();
 });
 

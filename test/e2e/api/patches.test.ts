@@ -27,7 +27,7 @@ async function patchCount(): Promise<number> {
 }
 
 /** Adds a branch, replaces a value with a branch and back, and removes the branch. The copy must follow with patches. */
-async function expectToFollow(copy: () => unknown): Promise<void> {
+async function expectToFollow(copy: () => unknown, patches = 4): Promise<void> {
   const isCurrent = async () => isDeepStrictEqual(copy(), await plainRead());
   await waitUntil(isCurrent, 'the first copy');
   const before = await patchCount();
@@ -35,27 +35,35 @@ async function expectToFollow(copy: () => unknown): Promise<void> {
     await cluster.manage(1, value === undefined ? 'DELETE' : 'POST', '/v1/data/hosts/new', value);
     await waitUntil(isCurrent, `a copy with ${JSON.stringify(value)}`);
   }
-  expect(await patchCount()).toBeGreaterThanOrEqual(before + 4);
+  expect(await patchCount()).toBeGreaterThanOrEqual(before + patches);
 }
 
 const missingTool = ['curl', 'jq'].find((tool) => spawnSync(tool, ['--version']).error);
 
-test(
-  "the manual's script follows /self",
-  skipFor(missingTool ? `${missingTool} is missing` : null),
-  async () => {
-    const script =
-      /^url='http:\/\/127\.0\.0\.1:8080\/self\?patch.*?^done$/ms.exec(read('docs/api.md'))?.[0] ?? '';
-    const cwd = cluster.scratch('script');
-    const { pid } = spawn('sh', ['-c', script.replace(':8080', `:${port()}`)], {
-      cwd,
-      detached: true,
-      stdio: 'ignore',
-    });
-    onTestFinished(() => void (pid !== undefined && process.kill(-pid, 'SIGKILL')));
-    const file = join(cwd, 'copy.json');
-    await expectToFollow(() => existsSync(file) && JSON.parse(readFileSync(file, 'utf8') || '{}').value);
-  },
+/** Runs the loop of api.md that requests a URL, on /self. Returns a function that reads a JSON file of the loop. */
+function runLoop(url: string, file: string): () => { readonly value?: unknown } {
+  const manual = read('docs/api.md');
+  const script = manual.slice(manual.indexOf(`url='http://127.0.0.1:8080${url}'`)).split('```')[0] ?? '';
+  const cwd = cluster.scratch(`loop-${file}`);
+  const { pid } = spawn('sh', ['-c', script.replace(':8080', `:${port()}`).replace('/self/node', '/self')], {
+    cwd,
+    detached: true,
+    stdio: 'ignore',
+  });
+  onTestFinished(() => void (pid !== undefined && process.kill(-pid, 'SIGKILL')));
+  const path = join(cwd, file);
+  return () => JSON.parse((existsSync(path) && readFileSync(path, 'utf8')) || '{}');
+}
+
+const NEEDS_TOOLS = skipFor(missingTool ? `${missingTool} is missing` : null);
+
+test("the manual's script follows /self", NEEDS_TOOLS, async () => {
+  const copy = runLoop('/self?patch=true&wait=true', 'copy.json');
+  await expectToFollow(() => copy().value);
+});
+
+test("the manual's loop without patches follows /self", NEEDS_TOOLS, () =>
+  expectToFollow(runLoop('/self/node', 'current.json'), 0),
 );
 
 test('a watch of the Node.js client follows /self', async () => {

@@ -51,10 +51,19 @@ function previousVersionText(query: URLSearchParams): string | null {
   return query.get('prev_version') ?? query.get('pre_version');
 }
 
-/** Returns the value of `prev_version` if it is not a version, else null. */
+/** Names that other APIs, or our own responses, use for a version. */
+const VERSION_NAME = /version|index|cursor|revision|^(?:rev|since|after|from|etag|base|last_event_id)$/i;
+
+/** Returns the name of a parameter that seems to specify a version, but from which a long poll cannot wait; or null. */
 export function findIgnoredVersion(query: URLSearchParams): string | null {
-  const text = previousVersionText(query) ?? '';
-  return isMistakenVersion(text) ? text : null;
+  for (const [name, value] of query) {
+    if (name === 'prev_version' || name === 'pre_version' || name === 'min_version') {
+      if (isMistakenVersion(value)) return name;
+    } else if (name === 'base' && readBase(query, undefined) === value) {
+      if (value !== '' && readCursorVersion(value) === null) return name;
+    } else if (VERSION_NAME.test(name)) return name;
+  }
+  return null;
 }
 
 /** A first long poll may send 0 or an empty value, so neither is a mistake. */

@@ -42,15 +42,6 @@ export function warningHeaders(
   return { [WARNING_HEADER]: texts, ...(found !== null && { [WARNING_DETAILS_HEADER]: details }) };
 }
 
-/** Adds a last warning to the headers of a response, within the same limits. */
-export function addWarning(headers: Record<string, string>, warning: string): void {
-  const texts: string[] = JSON.parse(headers[WARNING_HEADER] ?? '[]');
-  const details = JSON.parse(headers[WARNING_DETAILS_HEADER] ?? '[]');
-  if (details.at(-1)?.remedy === 'listWarnings') return;
-  const earlier = texts.map((message, at) => ({ message, details: details[at] }));
-  Object.assign(headers, warningHeaders([...earlier, warning]));
-}
-
 function asciiJson(value: unknown): string {
   return JSON.stringify(value).replace(/[^ -~]/g, escapeCharacter);
 }

@@ -24,6 +24,7 @@ import {
   isWait,
   readBase,
   readJitterMs,
+  readPreviousVersion,
   readSwitch,
   readTimeoutMs,
   wantsPresentState,
@@ -47,7 +48,7 @@ import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/wait
 import type { Waiters } from '../wait/waiters.ts';
 import { Admission, type AdmissionParts } from './admission.ts';
 import type { EventStreams } from './event-stream.ts';
-import { IGNORED_VERSION, IGNORED_VERSION_HEADER, WRONG_PORT } from './mistake-fields.ts';
+import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
 import { readWaitStart } from './named-versions.ts';
 import { OpenWait } from './open-wait.ts';
 import { PendingResponse, type ResponseParts } from './pending-response.ts';
@@ -55,8 +56,9 @@ import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from '
 import { StreamOpener } from './stream-opener.ts';
 
 /**
- * Duration of a long poll with the version 0, which requests the current state. It is not zero, so that a client
- * that repeats the request forever does no harm.
+ * Duration of a long poll with the version 0, which requests the current state, or with a version that the node does not
+ * understand. It is short, so that the client misses no change. It is not zero, so that a client that repeats the
+ * request forever does no harm.
  */
 const PRESENT_STATE_WAIT_MS = 1000;
 
@@ -75,7 +77,7 @@ interface MetadataParts extends AdmissionParts, Omit<ResponseParts, 'crossOrigin
   readonly settings: MetadSettings;
   /** Serves the routes that features add, such as requests for tokens. */
   readonly route?: (response: PendingResponse, caller: Caller) => RouteResult;
-  readonly onIgnoredVersion?: ((client: string | null, value: string) => void) | undefined;
+  readonly onIgnoredVersion?: ((client: string | null, parameter: string) => void) | undefined;
   readonly onIgnoredWait?: ((client: string | null, value: string) => void) | undefined;
 }
 
@@ -266,7 +268,12 @@ export class MetadataApi implements WaitListener<HeldRead> {
     read.response.noteClaim(claim?.value ?? null);
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const ignored = query && findIgnoredWait(query);
-    if (ignored !== null) this.#parts.onIgnoredWait?.(read.client, ignored);
+    if (query !== null && ignored !== null) {
+      // Consul's clients send `index=N&wait=5m`, and repeat the request as soon as it returns.
+      if (findIgnoredVersion(query) !== null || readPreviousVersion(query) !== null)
+        return this.#wait(read, query);
+      this.#parts.onIgnoredWait?.(read.client, ignored);
+    }
     const refusal = await this.#parts.consistency.ensure(read.response);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
@@ -312,13 +319,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (jitterMs.type === 'problem') return this.#problem(jitterMs.problem, form);
     const waitsUntil = this.#parts.clock.now() + timeoutMs.value;
     const ignored = findIgnoredVersion(query);
-    if (ignored !== null) {
-      response.mistakeFields = IGNORED_VERSION;
-      this.#parts.onIgnoredVersion?.(client, ignored);
-    }
+    if (ignored !== null) this.#parts.onIgnoredVersion?.(client, ignored);
     const since = readWaitStart(request, query, etagVersion === 'any' ? null : etagVersion);
     const versionHeader = since === null ? (request.header('x-metad-version') ?? '') : '';
-    if (isMistakenVersion(versionHeader)) response.mistakeFields ??= IGNORED_VERSION_HEADER;
+    const isMistaken = ignored !== null || isMistakenVersion(versionHeader) || !isWait(query);
+    if (isMistaken) response.mistakeFields = IGNORED_VERSION;
     const problem = await this.#parts.consistency.ensure(response, timeoutMs.value);
     if (problem !== null) return this.#problem(problem, form);
     // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not
@@ -328,10 +333,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // A gateway may insert `prev_version`, so only the base tells what a client that applies patches has.
     const seen = response.copy === null ? since : response.copy.waitsFrom(since);
     // The client has nothing to wait from, or the cluster has no such version.
-    if (seen === null ? response.copy !== null : seen > feed.version) return this.#answerIfNew(read);
+    if (seen === null ? response.copy !== null && !isMistaken : seen > feed.version)
+      return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);
-    const hasNothing = wantsPresentState(query) || versionHeader === '0';
+    const hasNothing = isMistaken || wantsPresentState(query) || versionHeader === '0';
     const limitMs = hasNothing ? PRESENT_STATE_WAIT_MS : Number.POSITIVE_INFINITY;
     const options = { since: seen, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;

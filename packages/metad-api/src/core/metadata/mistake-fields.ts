@@ -6,10 +6,8 @@ import { warningHeaders } from '../http/warning-list.ts';
 /** For a path of the manage API. */
 export const WRONG_PORT = [PORT_HEADER, 'metadata'];
 
-export const IGNORED_VERSION = ignoredVersionIn('prev_version');
-export const IGNORED_VERSION_HEADER = ignoredVersionIn(`the request header ${VERSION_HEADER}`);
-
-function ignoredVersionIn(place: string): string[] {
-  const warning = `${place} is not a valid version number and was ignored, so this long poll can miss changes; pass the ${VERSION_HEADER} of the previous response`;
-  return Object.entries(warningHeaders([warning])).flat();
-}
+export const IGNORED_VERSION = Object.entries(
+  warningHeaders([
+    `the version in this long poll is not understood, so it waits for at most one second; pass wait=true, and the ${VERSION_HEADER} of the previous response as prev_version (with patch=true, its cursor as base)`,
+  ]),
+).flat();

@@ -43,7 +43,8 @@ export function readWaitStart(
   tagged: Version | null,
 ): Version | null {
   const stated = readPreviousVersion(query) ?? tagged;
-  return stated ?? (wantsPresentState(query) ? null : readVersion(request.header('x-metad-version') ?? null));
+  if (stated !== null || wantsPresentState(query)) return stated;
+  return readVersion(request.header('x-metad-version') ?? null) ?? readVersion(query.get('min_version'));
 }
 
 function newestTag(header: string | undefined): Version | null {

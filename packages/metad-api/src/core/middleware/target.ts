@@ -9,13 +9,14 @@ import { namesIn } from '../routing/schemas.ts';
 
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
+const PREVIEW_PATH = '/v1/batch-preview';
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
  * are treated as absent.
  */
 const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile', 'tenant'];
 
-/** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
+/** Refuses a path that is invalid, too long or misleading, and a parameter or a body that the route would ignore. */
 export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | null {
   const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
   const target = splitTarget(sent);
@@ -32,8 +33,16 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   return (
     findPathProblem(below, c.get('port').limits) ??
     findEscape(sent, endpoint, endpoints) ??
-    checkParameters(c, query, endpoints)
+    checkParameters(c, query, endpoints) ??
+    findIgnoredBody(c, endpoint)
   );
+}
+
+/** A DELETE that lists children in its body would delete their parent. */
+function findIgnoredBody(c: PortContext, { declared, basePath }: Endpoint): Problem | null {
+  if (declared?.method !== 'delete' || declared.request?.body !== undefined) return null;
+  if (Number(c.get('http').header('content-length') ?? 0) === 0) return null;
+  return badRequest(`DELETE ${basePath} takes no body; specify what to delete in the path and the query`);
 }
 
 /**
@@ -51,9 +60,8 @@ function findEscape(target: string, { basePath }: Endpoint, endpoints: Endpoints
 }
 
 /**
- * Refuses a parameter that this route does not have, but another one does. A client that sends such a parameter relies
- * on it: a DELETE that ignored `subs` (the children to delete) would delete too much. Any other parameter that the route
- * ignores gets a warning.
+ * Refuses every unknown parameter of a write: a DELETE that ignored `sub` or `dry_run` would delete too much. A read is
+ * refused only for a parameter that another route has, and gets a warning for the others.
  */
 function checkParameters(
   c: PortContext,
@@ -61,13 +69,21 @@ function checkParameters(
   endpoints: Endpoints,
 ): Problem | null {
   const { declared, need, basePath } = c.get('endpoint');
-  if (query === null || need === null || declared === undefined) return null;
+  if (query === null || declared === undefined) return null;
+  const isRead = declared.method === 'get' || need?.scopes.join() === 'read';
+  if (isRead && need === null) return null;
   const route = `${declared.method.toUpperCase()} ${basePath}`;
   const own = namesIn(declared.request?.query);
   const known = [PRETTY, ...own, ...(declared.parameters ?? []).map((one) => Object(one).name)];
   const unknown = [...new Set(query.keys())].filter((one) => !known.includes(one));
-  const refused = unknown.find((one) => endpoints.hasParameter(one));
-  if (refused !== undefined) return badRequest(`${route} has no parameter "${refused}"`);
+  const refused = unknown.find((one) => !isRead || endpoints.hasParameter(one));
+  if (refused !== undefined) {
+    const advice =
+      /^dry/i.test(refused) && endpoints.above(PREVIEW_PATH)
+        ? `to preview a write, use a preview route such as ${PREVIEW_PATH}`
+        : `its parameters are: ${[...new Set(known)].join(', ')}`;
+    return badRequest(`${route} has no parameter ${quote(refused)}; ${advice}`);
+  }
   const empty = SELECTORS.find((one) => query.get(one) === '' && own.includes(one));
   if (empty !== undefined)
     return badParameter(empty, 'the value is empty; give one, or leave the parameter out');

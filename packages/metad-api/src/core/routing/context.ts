@@ -91,7 +91,7 @@ export interface PortEnv {
     isPlain: boolean;
     /** Whether the request has `consistency=local`, and its route knows that parameter. */
     isLocalRead?: boolean;
-    /** A warning that lists the parameters that the route ignores. `respond` adds it to the warnings. */
+    /** A warning that lists the parameters that a read ignores. `respond` sends it. */
     queryWarning?: string | undefined;
     /** Releases the memory that is reserved for the parsed body. */
     endTurn?: EndTurn | undefined;

@@ -2,7 +2,7 @@ import type { StatusCode } from 'hono/utils/http-status';
 import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts';
 import { REQUEST_ID_HEADER, STALE_HEADER } from '../http/headers.ts';
 import { isShedWrite, type Problem, STATUS_OF } from '../http/problem.ts';
-import { addWarning } from '../http/warning-list.ts';
+import { warningHeaders } from '../http/warning-list.ts';
 import { nextTurn } from '../steps.ts';
 import type { PortContext, Result } from './context.ts';
 import { findStaleRefusal, isStaleRead } from './local-reads.ts';
@@ -42,7 +42,7 @@ function responseOf(
   headers: Record<string, string>,
 ): Response {
   const warning = c.get('queryWarning');
-  if (warning !== undefined) addWarning(headers, warning);
+  if (warning !== undefined) Object.assign(headers, warningHeaders([warning]));
   if (isStaleRead(c)) headers[STALE_HEADER] = 'true';
   if (!c.get('isPlain')) return c.newResponse(body, status as StatusCode, headers);
   headers[REQUEST_ID_HEADER] = c.get('exchange').requestId;

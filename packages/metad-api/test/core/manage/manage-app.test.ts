@@ -382,15 +382,14 @@ describe('parameters', () => {
     const response = await node.manage(method, `${path}?${query}`, body);
     expect([response.status, versionOf(response)]).toEqual([400, 1]);
     const name = query.slice(query.lastIndexOf('&') + 1).replace(/=.*/, '');
-    const shownAs =
-      method === 'HEAD' ? '' : `${method} ${path.replace('/a', '')} has no parameter "${name}"\n`;
-    expect(await response.text()).toBe(shownAs);
+    const shownAs = method === 'HEAD' ? '' : `${method} ${path.replace('/a', '')} has no parameter "${name}"`;
+    expect((await response.text()).split(';')[0]).toBe(shownAs);
     expect(node.replica.version()).toBe(1);
   });
 
-  test('that are unknown, or belong to waits, are ignored', async () => {
+  test('that are unknown, or belong to waits, are ignored in a read', async () => {
     const node = new TestNode();
-    await node.write('PUT', '/v1/data/a?x=1&wait=true', '1');
+    await node.write('PUT', '/v1/data/a', '1');
     const response = await node.manage('GET', '/v1/data/a?_=17&wait=true&prev_version=1&timeout=x');
     expect([response.status, await response.text()]).toEqual([200, '1']);
     expect((await node.manage('GET', '/health?version=1')).status).toBe(200);

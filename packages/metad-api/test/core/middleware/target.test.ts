@@ -4,10 +4,12 @@ import { ObservedNode } from '../../support/observed-nodes.ts';
 
 const listIn = ({ headers }: Response): unknown[] => JSON.parse(headers.get('x-metad-warning') ?? '[]');
 
-test('each route that needs a scope names a parameter that it ignores', async () => {
+test('each read that needs a scope names a parameter that it ignores', async () => {
   const node = new ObservedNode();
-  const routes = declarationsOf(node.apps.manage.app).filter(({ security }) => security?.length);
-  expect(routes.length).toBeGreaterThan(50);
+  const routes = declarationsOf(node.apps.manage.app).filter(
+    ({ method, security }) => method === 'get' && security?.length,
+  );
+  expect(routes.length).toBeGreaterThan(25);
   for (const { method, path } of routes) {
     const target = `${path.replace(/:\w+(?:\{.*?\}(?=\/|$))?/g, '1')}?tennant=red&pretty=true`;
     const warnings = listIn(await node.manage(method.toUpperCase(), target));
@@ -24,14 +26,20 @@ test('a parameter of another route and an empty filter are refused, and an unkno
   expect(listIn(await node.manage('GET', '/v1/hosts?limit=1'))).toEqual([]);
 });
 
-test('a write keeps its own warnings', async () => {
-  const send = (query: string) =>
-    new ObservedNode().manage('PUT', `/v1/hosts/a${query}`, {
-      addresses: ['10.0.0.1'],
-      mapping: { a: '/a' },
-      rules: [{ path: '/a*', mode: 1 }],
-    });
-  const [plain, warned] = [await send(''), await send('?x=1')];
-  expect(listIn(plain)).not.toEqual([]);
-  expect(listIn(warned)).toEqual([...listIn(plain), 'PUT /v1/hosts ignores "x" in the query']);
+test('a write with an unknown parameter, or a DELETE with a body, changes nothing and gets advice', async () => {
+  const node = new ObservedNode();
+  await node.manage('PUT', '/v1/data/nodes', { a: '1', b: '2' });
+  const writes = node.replica.writes.length;
+  for (const [method, target, body, advice] of [
+    ['DELETE', '/v1/data/nodes?sub=a', undefined, 'its parameters are: pretty, subs'],
+    ['DELETE', '/v1/data/nodes?dry_run=true', undefined, '/v1/batch-preview'],
+    ['DELETE', '/v1/data/nodes?wait', undefined, 'no parameter "wait"'],
+    ['DELETE', '/v1/data/nodes', ['a'], 'takes no body'],
+    ['PUT', '/v1/mapping?netwrok=red', { '10.0.0.1': { a: '/a' } }, 'its parameters are: pretty, network'],
+  ] as const) {
+    const headers = { 'content-length': String(JSON.stringify(body)?.length ?? 0) };
+    const response = await node.manage(method, target, body, { headers });
+    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(advice)]);
+  }
+  expect(node.replica.writes).toHaveLength(writes);
 });

@@ -344,6 +344,13 @@ describe('the duration of a wait', () => {
     ['&prev_version=0', 1],
     ['&prev_version=0&timeout=0.5', 0.5],
     ['&prev_version=00', 25],
+    ['&_=17', 25],
+    ['&prev_version=undefined', 1],
+    ['&version=1', 1],
+    ['&index=1', 1],
+    ['&base=1', 1],
+    ['&patch=true&cursor=1.2.b3', 1],
+    ['&patch=true&base=undefined', 1],
     ['&timeout=2', 2],
     ['&timeout=0.5', 0.5],
     ['&timeout=999999', 600],
@@ -361,6 +368,20 @@ describe('the duration of a wait', () => {
       [404, version],
     ]);
     expect(node.clock.timerCount).toBe(0);
+  });
+
+  test.each(['index=1&wait=5m', 'prev_version=2&wait=1'])('%s does not return at once', async (query) => {
+    const node = await openNode();
+    const held = await node.hold(`/nodes/1?${query}`);
+    node.clock.advance(1200);
+    expect((await held.response).headers.get('x-metad-warning')).toContain('pass wait=true');
+  });
+
+  test('min_version is a version to wait from', async () => {
+    const node = await openNode();
+    const seen = versionOf(await node.metadata('/nodes/1'));
+    const version = await node.write('PUT', '/v1/data/nodes/1/new', 'x');
+    expect(versionOf(await node.metadata(`/nodes/1?wait=true&min_version=${seen}`))).toBe(version);
   });
 
   test('ends when the client disconnects', async () => {

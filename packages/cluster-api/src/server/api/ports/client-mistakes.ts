@@ -40,12 +40,12 @@ export class ClientMistakes {
     );
   }
 
-  /** Logs a long poll whose `prev_version` is not a version. */
-  noteIgnoredVersion(address: string | null, value: string): void {
-    if (!this.#limit.allows('ignored prev_version')) return;
+  /** Logs a long poll that specifies its version in an unknown parameter, or with an invalid value. */
+  noteIgnoredVersion(address: string | null, parameter: string): void {
+    if (!this.#limit.allows('ignored version')) return;
     this.#logger.warn(
       { address },
-      `ignored prev_version=${printable(value)} from ${address ?? 'an unknown client'}, so its long polls can miss changes; the client must pass the X-Metad-Version of the previous response`,
+      `ignored the parameter ${printable(parameter)} from ${address ?? 'an unknown client'}, so its long polls return every second; the client must pass the X-Metad-Version of the previous response as prev_version`,
     );
   }
 

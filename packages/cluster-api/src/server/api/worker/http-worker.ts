@@ -421,7 +421,7 @@ function createApps(
       metrics.ignoredWaits.inc();
       mistakes.noteIgnoredWait(client, value);
     },
-    onIgnoredVersion: (client, value) => mistakes.noteIgnoredVersion(client, value),
+    onIgnoredVersion: (client, parameter) => mistakes.noteIgnoredVersion(client, parameter),
     onUnidentified: (peer, reason) => mistakes.noteUnidentified(peer, reason),
     onAudit: auditLog(logger),
     onAccess: config.accessLog ? accessLog(logger) : undefined,
