@@ -79,8 +79,8 @@ test(
     const state = () => statesOf(cluster, 1)[0] ?? '';
     const jobs: Record<string, () => Promise<unknown>> = {
       'large write': () => cluster.client([1]).data.merge('/large', large()),
-      'large preview': async () =>
-        expect((await cluster.manage(1, 'PUT', '/v1/data/preview?dry_run=true', large())).status).toBe(200),
+      'large preview': () =>
+        cluster.client([1]).dryRun.batch({ do: [{ put: '/v1/data/preview', value: large() }] }),
       undo: async () => {
         await cluster.write(1, 'undone', `${count}`);
         await run('undo', `${await cluster.version(1)}`, '--yes');
