@@ -13,7 +13,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -86,6 +85,8 @@ type timing struct {
 	// How long a running check delays the other files. After that, it continues in the background. A check that follows
 	// a slow one with outdated content gets more time; see target.prepare.
 	slowCheck time.Duration
+	// How often the agent logs that a reload is still running.
+	lateReload time.Duration
 }
 
 // New reads and checks all resources. It changes no file, and sends no request.
@@ -95,7 +96,7 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		client:       nodes,
 		log:          log,
 		out:          out,
-		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, time.Second, time.Second},
+		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, time.Second, time.Second, time.Minute},
 		dueReloads:   state.DueReloads(settings.StateDir),
 		started:      state.StartedReloads(settings.StateDir),
 		stops:        state.Stops{Folder: settings.StateDir},
@@ -193,10 +194,6 @@ func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 	}
 	for _, name := range t.Ignored {
 		a.log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
-	}
-	if t.DecimalMode != "" {
-		a.log.Warn("a mode without a leading zero is decimal, as in confd; add the zero if you meant octal file permissions", "file", t.Name,
-			"mode", t.DecimalMode, "gives", fmt.Sprintf("%04o", *t.Mode), "write", `mode = "0`+t.DecimalMode+`"`)
 	}
 	return t
 }

@@ -298,9 +298,26 @@ func TestAHangupReadsTheResourcesAgain(t *testing.T) {
 	}
 }
 
-func TestWarnsOfADecimalModeAndALinkedFolder(t *testing.T) {
+func TestAModeWithoutALeadingZeroIsOctalUnlessOnlyDecimalMakesSense(t *testing.T) {
+	modes := map[string]os.FileMode{
+		"0644": 0o644, "0420": 0o420, "755": 0o755, "644": 0o644, "600": 0o600, "604": 0o604, "440": 0o440, "400": 0o400, "4755": 0o755,
+		"420": 0o644, "416": 0o640, "384": 0o600, "493": 0o755, "256": 0o400,
+	}
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
-	g.resource("a", showX, `mode = "755"`)
+	for text := range modes {
+		g.resource(text, showX, "mode = '"+text+"'")
+	}
+	g.must(g.once())
+	for text, want := range modes {
+		stat, err := os.Stat("out/" + text)
+		if g.must(err); stat.Mode() != want {
+			t.Errorf("%s gives %s; want %s", text, stat.Mode(), want)
+		}
+	}
+}
+
+func TestWarnsOfALinkedFolder(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("b", showX, `mode = "0755"`)
 	g.write("conf.d/real/notes", "")
 	g.must(os.Symlink("real", "conf.d/inner"))
@@ -309,7 +326,7 @@ func TestWarnsOfADecimalModeAndALinkedFolder(t *testing.T) {
 	folder, err := config.LoadFolder(g.settings)
 	g.must(err)
 	a.use(folder)
-	for part, want := range map[string]int{"level=WARN": 2, `gives=0363 write="mode = \"0755\""`: 1, "link=conf.d/outer": 1} {
+	for part, want := range map[string]int{"level=WARN": 1, "link=conf.d/outer": 1} {
 		if got := g.log.count(part); got != want {
 			t.Errorf("%s is logged %d times", part, got)
 		}

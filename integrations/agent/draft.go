@@ -60,7 +60,7 @@ func (t *target) check(ctx context.Context, staged string) error {
 	if err != nil || line == "" {
 		return err
 	}
-	return command.Command{Line: line, Limit: t.agent.settings.CommandTimeout}.Run(ctx)
+	return command.Command{Line: line, Limit: t.agent.settings.CommandWait()}.Run(ctx)
 }
 
 // hasOutcomeFor tells whether the target's draft makes a new check unnecessary: it has the wanted content, or it has failed. A

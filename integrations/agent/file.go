@@ -64,10 +64,14 @@ func (f file) stage(dest string, log *slog.Logger) (staged string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// Copy the ACL before the mode is set, because setting an ACL changes the mode. A failure is only a warning: a
-	// container may not be allowed to set labels, and must still be able to update its files.
-	if err := copyXattrs(dest, out.Name()); err != nil {
-		log.Warn("cannot copy the SELinux label or the ACL to the new file; if a service needs them, set them in reload_cmd", "dest", dest, "error", err)
+	// This is only a warning: a container may not be allowed to set labels, and must still be able to update its files.
+	if err := copyXattr(dest, out.Name(), selinuxLabel); err != nil {
+		log.Warn("cannot copy the SELinux label to the new file; if a service needs it, set it in reload_cmd", "dest", dest, "error", err)
+	}
+	// Copy the ACL before the mode is set, because setting an ACL changes the mode. With another ACL, the same mode could
+	// give other users access.
+	if err := copyXattr(dest, out.Name(), posixACL); err != nil {
+		return "", errors.Join(fmt.Errorf("cannot copy the ACL of %s: %w", dest, err), out.Close(), os.Remove(out.Name()))
 	}
 	if err := f.writeAndClose(out); err != nil {
 		return "", errors.Join(err, os.Remove(out.Name()))

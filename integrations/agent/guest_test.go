@@ -58,7 +58,7 @@ func selfAt(version uint64, value string) fakenode.State {
 func newGuest(t *testing.T, state fakenode.State) *guest {
 	t.Chdir(t.TempDir())
 	settings := config.Settings{ConfDir: ".", StateDir: "state", CommandTimeout: time.Minute, IntervalSeconds: 600}
-	return &guest{T: t, node: fakenode.Start(t, state), settings: settings, hangups: make(chan os.Signal, 1), timing: timing{quick, time.Minute, time.Minute, time.Minute}}
+	return &guest{T: t, node: fakenode.Start(t, state), settings: settings, hangups: make(chan os.Signal, 1), timing: timing{quick, time.Minute, time.Minute, time.Minute, time.Minute}}
 }
 
 func (g *guest) write(name, content string) {

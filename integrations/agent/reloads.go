@@ -237,10 +237,25 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 	}
 	r.startedAt, r.isDue = time.Now(), false
 	go func() {
+		done := make(chan struct{})
+		go a.logWhileRunning(ended.dests[0], done)
 		ended.err = a.runAndCountStops(ctx, run, ended.dests[0])
+		close(done)
 		ended.isStopping = ctx.Err() != nil
 		a.ended <- ended
 	}()
+}
+
+func (a *Agent) logWhileRunning(dest string, done <-chan struct{}) {
+	for began := time.Now(); ; {
+		select {
+		case <-done:
+			return
+		case <-time.After(a.timing.lateReload):
+			a.log.Warn("reload_cmd is still running, so its files are not updated and the version is not reported as applied; to limit its time, set reload_timeout",
+				"dest", dest, "running", time.Since(began).Round(time.Second))
+		}
+	}
 }
 
 func (a *Agent) endReload(ended endedReload) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"metad/integrations/agent/command"
 	"metad/integrations/agent/config"
 )
 
@@ -21,6 +22,21 @@ func TestASharedReloadGetsTheLongestTimeoutOfItsResources(t *testing.T) {
 			g.expectFile("reloads", "\n")
 		})
 	}
+}
+
+func TestByDefaultASlowReloadIsLoggedAndNotKilled(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	defaults, err := config.Parse([]string{"-config-file", os.DevNull})
+	g.must(err)
+	g.settings.CommandTimeout, g.timing.lateReload = defaults.CommandTimeout, time.Millisecond
+	g.resource("a", showX, reloadCmd(g.gate("a")+"; echo >> reloads"))
+	if limit := g.agent().reloads[0].timeout(); limit != command.NoLimit {
+		t.Fatalf("the reload is killed after %s", limit)
+	}
+	defer g.watch()()
+	g.untilLog("reload_cmd is still running")
+	g.open("a")
+	g.untilFile("reloads", "\n")
 }
 
 func TestAReloadTimeoutCanBeShorterThanTheDefault(t *testing.T) {

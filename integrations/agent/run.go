@@ -81,7 +81,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 
 // settleOnce applies the metadata that was read. It gives up on files that another agent process keeps locked for too long.
 func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
-	timeout := a.settings.RetryFor + a.settings.CommandTimeout
+	timeout := a.settings.RetryFor + a.settings.CommandWait()
 	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {
 		if slices.ContainsFunc(a.reloads, (*reload).isActive) || len(a.drafts) > 0 {
 			a.wait(ctx, nil)

@@ -44,7 +44,7 @@ func (a *Agent) mayRestart(line string, replaced []*target) bool {
 func (a *Agent) stopWait(mayRestart bool) time.Duration {
 	switch {
 	case !mayRestart:
-		return a.settings.CommandTimeout
+		return a.settings.CommandWait()
 	case os.Getpid() == 1:
 		// The command can't outlive process 1. Give it half of the 10 seconds after which Docker kills a container.
 		return 5 * time.Second

@@ -2,39 +2,45 @@ package agent
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
 	"syscall"
 )
 
-// The extended attributes that a replaced file keeps: its SELinux label and its POSIX ACL. Other attributes, such as file
-// capabilities and IMA hashes, are valid only for the old content.
-var keptXattrs = []string{"security.selinux", "system.posix_acl_access"}
+// The extended attributes that a replaced file keeps. Others, such as file capabilities and IMA hashes, are valid only for
+// the old content.
+const (
+	selinuxLabel = "security.selinux"
+	posixACL     = "system.posix_acl_access"
+)
 
 // Linux limits the value of an extended attribute to this size.
 const maxXattrBytes = 64 << 10
 
-func copyXattrs(from, to string) (failures error) {
-	for _, name := range keptXattrs {
-		wanted, err := readXattr(from, name)
-		// SELinux may forbid setting a label even if it does not change.
-		if present, _ := readXattr(to, name); wanted != nil && !bytes.Equal(present, wanted) {
-			err = syscall.Setxattr(to, name, wanted, 0)
-		}
-		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("%s: %w", name, err))
-		}
+// copyXattr gives `to` the attribute of `from`. If `from` exists and has no ACL, it removes the ACL that `to` has inherited
+// from its folder, which could let more users read the file.
+func copyXattr(from, to, name string) error {
+	wanted, err := readXattr(from, name)
+	if err == syscall.ENOENT {
+		return nil
 	}
-	return failures
+	// SELinux may forbid setting a label even if it does not change.
+	switch present, _ := readXattr(to, name); {
+	case err != nil || bytes.Equal(present, wanted):
+		return err
+	case wanted != nil:
+		return syscall.Setxattr(to, name, wanted, 0)
+	case name == posixACL:
+		return syscall.Removexattr(to, name)
+	}
+	return nil
 }
 
-// readXattr returns nil if the file or the attribute does not exist.
+// readXattr returns nil if the file does not have the attribute.
 func readXattr(file, name string) ([]byte, error) {
 	value := make([]byte, maxXattrBytes)
 	switch size, err := syscall.Getxattr(file, name, value); err {
 	case nil:
 		return value[:size], nil
-	case syscall.ENOENT, syscall.ENODATA, syscall.ENOTSUP:
+	case syscall.ENODATA, syscall.ENOTSUP:
 		return nil, nil
 	default:
 		return nil, err

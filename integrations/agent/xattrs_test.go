@@ -47,3 +47,20 @@ func TestAReplacedFileKeepsItsLabelAndACL(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyANewFileInheritsTheDefaultACLOfItsFolder(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("replaced", showX, `mode = "0640"`)
+	g.resource("new", showX, `mode = "0640"`)
+	g.write("out/replaced", "old")
+	if err := syscall.Setxattr("out", "system.posix_acl_default", aclWithMask(6), 0); err != nil {
+		t.Skipf("cannot set a default ACL: %v", err)
+	}
+	g.must(g.once())
+	for name, want := range map[string][]byte{"out/replaced": nil, "out/new": aclWithMask(4)} {
+		g.expectFile(name, "1")
+		if got, err := readXattr(name, posixACL); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s has the ACL %q, %v; want %q", name, got, err, want)
+		}
+	}
+}

@@ -85,7 +85,7 @@ func (s *Settings) flags(file *string, nodes *[]string) *flag.FlagSet {
 	toggle(&s.KeepStageFile, "keep-stage-file", "If a rendered file fails check_cmd, keep it next to its destination for inspection")
 	toggle(&s.PrintVersion, "version", "Print the version, and exit")
 	flags.IntVar(&s.IntervalSeconds, "interval", s.IntervalSeconds, "Polling interval in `seconds`, used if neither -watch nor -once is set")
-	flags.DurationVar(&s.CommandTimeout, "command-timeout", s.CommandTimeout, "Time limit of each check_cmd and reload_cmd")
+	flags.DurationVar(&s.CommandTimeout, "command-timeout", s.CommandTimeout, "Time limit of each check_cmd and reload_cmd (default 1m for check_cmd, and no limit for reload_cmd)")
 	flags.DurationVar(&s.RetryFor, "retry-for", s.RetryFor, "How long -once keeps retrying while metadata is unavailable")
 	return flags
 }

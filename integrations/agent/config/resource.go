@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"text/template"
@@ -43,11 +42,7 @@ type Resource struct {
 	ReloadRetry bool
 	// Unknown settings in the file. Like confd, the agent ignores them.
 	Ignored []string
-	// The text of the setting `mode`, if it looks octal but has no leading zero, such as "755". Used for a warning.
-	DecimalMode string
 }
-
-var looksOctal = regexp.MustCompile(`^[1-7][0-7]{2,3}$`)
 
 type resourceTable struct {
 	Src, Dest, Prefix, Mode string
@@ -101,13 +96,11 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 		r.GID = os.Getegid()
 	}
 	if t.Mode != "" {
-		// As in confd, a number without a leading zero is decimal.
-		bits, err := strconv.ParseUint(t.Mode, 0, 32)
+		bits, err := parseMode(t.Mode)
 		if err != nil {
 			return r, fmt.Errorf(`mode: %q is not a number; pass one like "0644"`, t.Mode)
 		}
 		r.Mode = new(fs.FileMode(bits).Perm())
-		r.DecimalMode = looksOctal.FindString(t.Mode)
 	}
 	if settings.SyncOnly {
 		r.CheckCmd, r.ReloadCmd = "", ""
@@ -117,9 +110,22 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	return r, err
 }
 
+// parseMode reads a number without a leading zero as octal, as chmod does. confd reads it as decimal, which turns "755" into
+// a file that everyone can write. It stays decimal only if that gives permissions and octal makes no sense, as with "420",
+// which means 0644: as octal, it would give the group a right that the owner does not have.
+func parseMode(text string) (uint64, error) {
+	bits, err := strconv.ParseUint(text, 0, 32)
+	octal, octalErr := strconv.ParseUint(text, 8, 32)
+	owner, group, other := octal>>6&7, octal>>3&7, octal&7
+	if octalErr == nil && (bits > uint64(fs.ModePerm) || (group&^owner == 0 && other&^group == 0)) {
+		return octal, nil
+	}
+	return bits, err
+}
+
 func (t resourceTable) reloadTimeout(settings Settings) (time.Duration, error) {
 	if t.ReloadTimeout == nil {
-		return settings.CommandTimeout, nil
+		return cmp.Or(settings.CommandTimeout, command.NoLimit), nil
 	}
 	text := fmt.Sprint(t.ReloadTimeout)
 	timeout, err := time.ParseDuration(text)

@@ -56,7 +56,6 @@ func defaults() Settings {
 		IntervalSeconds: 600,
 		LogLevel:        "info",
 		StateDir:        "/var/lib/metad-agent",
-		CommandTimeout:  time.Minute,
 		RetryFor:        time.Minute,
 	}
 }
@@ -102,12 +101,17 @@ func (s Settings) check() error {
 		return fmt.Errorf("log-level: %q is not a level; pass debug, info, warn or error", s.LogLevel)
 	case !s.Once && !s.Watch && (s.IntervalSeconds < 1 || s.IntervalSeconds > maxIntervalSeconds):
 		return fmt.Errorf("interval: %d is out of range; pass 1 to %d seconds", s.IntervalSeconds, maxIntervalSeconds)
-	case s.CommandTimeout < time.Millisecond:
+	case s.CommandTimeout != 0 && s.CommandTimeout < time.Millisecond:
 		return fmt.Errorf("command-timeout: %s is too short; pass a duration like 60s", s.CommandTimeout)
 	case s.RetryFor < 0:
 		return fmt.Errorf("retry-for: %s is negative; pass a duration like 60s", s.RetryFor)
 	}
 	return nil
+}
+
+// CommandWait returns the time limit of a check, which is also how long a stop waits for a reload.
+func (s Settings) CommandWait() time.Duration {
+	return cmp.Or(s.CommandTimeout, time.Minute)
 }
 
 // Level returns the lowest level to log.
