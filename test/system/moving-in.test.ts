@@ -97,10 +97,10 @@ test('a user who may read one prefix imports it, by a password or by the name in
   const login = '--source-user shop --source-password-file @password';
   const certificate = `${secure} --source-ca @ca.crt --source-cert @shop.crt --source-key @shop.key`;
   for (const source of [certificate, `${certificate} ${login}`, `${url} ${login}`]) {
-    const command = ['import', 'etcd', ...words(source), '--yes', ...cluster.endpoints(1)];
+    const command = ['import', 'etcd', ...words(source), '--merge', '--yes', ...cluster.endpoints(1)];
     const output = await metadctlOk(...command, '--prefix', '/shop');
     expect(output).toContain('may not read /_metad/');
-    expect(output).toContain('Compared 100 values');
+    expect(output).toContain('The cluster has the 100 values');
     await expect(metadctlOk(...command)).rejects.toThrow('choose a --prefix');
   }
   expect(await cluster.client().data.get('/items/k99')).toMatchObject({ value: 'v99' });

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ImportBuffer } from '../../../packages/cluster-api/src/tools/metadctl/imports/import-buffer.ts';
+import { listening } from '../../../packages/metad-api/test/support/listening.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
@@ -42,12 +43,56 @@ test('the groups in etcd become networks', async () => {
 });
 
 test('the original Metad is read through its manage port', async () => {
-  expect(await run(`metad ${stores.address} --network old`)).toMatchObject({ code: 0 });
+  expect(await run(`metad ${stores.address} --network old --merge`)).toMatchObject({ code: 0 });
   expect(await selfOf('10.0.1.6@old')).toEqual({ host: { zone: 'c' } });
   expect(await run(`metad ${stores.address}/wrong`)).toMatchObject({
     code: 1,
     output: expect.stringContaining('returned HTTP 404'),
   });
+});
+
+test('a repeated import finds what was deleted from the source, and removes it only with --prune', async () => {
+  const vm = { node: '/nodes/vm' };
+  const source: Record<string, object> = {
+    '/v1/data': { nodes: { vm: { zone: 'a', key: 'k' } }, gone: 'x' },
+    '/v1/mapping': {
+      '10.0.2.1': vm,
+      '10.0.2.2': vm,
+      '10.0.2.3': { all: '/nodes' },
+      '10.0.2.4': { node: '/nodes/other' },
+    },
+    '/v1/rule': { '10.0.2.5': [{ path: '/', mode: 1 }] },
+  };
+  const { port } = await listening(({ url = '' }, response) => response.end(JSON.stringify(source[url])));
+  const command = `metad 127.0.0.1:${port} --network moved`;
+  const { data, networks, rules } = cluster.client();
+  await networks.put('moved', { proxies: ['10.0.9.1'] });
+  expect(await run(`${command} --prune`)).toMatchObject({ code: 0 });
+
+  source['/v1/data'] = { nodes: { vm: { zone: 'b' } } };
+  source['/v1/mapping'] = { '10.0.2.1': vm };
+  source['/v1/rule'] = {};
+  const version = await cluster.version(1);
+  expect(await run(command)).toEqual({
+    code: 4,
+    output: expect.stringMatching(
+      /has 2 values and 4 addresses that the source does not have, such as 10\.0\.2\.\d@moved.*--prune.*--merge/,
+    ),
+  });
+  expect(await cluster.version(1)).toBe(version);
+
+  expect((await run(`${command} --merge`)).output).not.toContain('all are equal');
+  expect(await selfOf('10.0.2.2@moved')).toEqual({ node: { zone: 'b', key: 'k' } });
+
+  for (const line of [`${command} --prune`, command])
+    expect((await run(line)).output).toContain(
+      'Compared 1 value and 1 address with the source: all are equal.',
+    );
+  expect(await data.get('/')).toEqual(expect.objectContaining({ value: source['/v1/data'] }));
+  expect(await selfOf('10.0.2.1@moved')).toEqual({ node: { zone: 'b' } });
+  for (const last of [2, 3, 4]) expect(await selfOf(`10.0.2.${last}@moved`)).toBe(false);
+  expect(Object.keys((await rules.get()).rules)).toEqual(['10.0.1.5']);
+  expect(await networks.get('moved')).toMatchObject({ value: { proxies: ['10.0.9.1'] } });
 });
 
 test('certificates are never ignored', async () => {

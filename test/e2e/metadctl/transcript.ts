@@ -115,7 +115,8 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl apply fleet --dry-run --exit-code',
       `echo '[{"key": "apps/port", "flags": 0, "value": "ODA="}]' | metadctl import consul - --yes`,
       'metadctl import metad 10.0.0.99:9611 --yes',
-      'metadctl import etcd 10.0.0.99:2379 --prefix /prod --yes',
+      'metadctl import metad 10.0.0.99:9611 --merge --yes',
+      'metadctl import etcd 10.0.0.99:2379 --prefix /prod --merge --yes',
     ],
   },
   {

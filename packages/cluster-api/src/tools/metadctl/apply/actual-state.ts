@@ -147,7 +147,7 @@ export function rootsOf(paths: () => Iterable<string>): string[] {
  * Groups the paths by their first `depth` segments, and returns the deepest common branch of each group. Returns null
  * if there are too many groups.
  */
-function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
+export function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
   const groups = new Map<string, string>();
   let common: string | undefined;
   for (const path of paths) {

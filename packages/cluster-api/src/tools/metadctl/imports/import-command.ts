@@ -1,5 +1,5 @@
 import { canonicalPath } from '@metad/kv-store/internal';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
 import { size } from '../../../common/values/values.ts';
 import { planCommand } from '../apply/apply-commands.ts';
@@ -55,11 +55,22 @@ export function importCommand(options: ProgramOptions): Command {
 }
 
 function sourceCommand(name: string, description: string): Command {
-  return planCommand(name, description).option(
-    '--max_value_size <size>',
-    "Skip values larger than this size. Set this option to match the max_value_size setting of the cluster's nodes. Default: 1MiB",
-    (text) => flagParser(size({ min: 1, max: MAX_FILE_BYTES }))(text),
-  );
+  return planCommand(name, description)
+    .option(
+      '--prune',
+      'Remove the values, mappings and access rules that the cluster has, but the source does not have',
+    )
+    .addOption(
+      new Option(
+        '--merge',
+        'Keep the values, mappings and access rules that the cluster has, but the source does not have',
+      ).conflicts('prune'),
+    )
+    .option(
+      '--max_value_size <size>',
+      "Skip values larger than this size. Set this option to match the max_value_size setting of the cluster's nodes. Default: 1MiB",
+      (text) => flagParser(size({ min: 1, max: MAX_FILE_BYTES }))(text),
+    );
 }
 
 function serverCommand(name: string, description: string): Command {
