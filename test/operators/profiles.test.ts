@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { filesWith } from '../harness/file-search.ts';
 import { InProcessSite, warningsIn } from './site.ts';
 
 const config = (text: string) => `#cloud-config\n${text}\n`;
@@ -41,7 +42,7 @@ test('hosts share the files and the data of profiles, and the commands say so', 
   expect(await site.must('profile set web')).toContain('Nothing to change');
 
   await site.must('host add web-2 10.0.0.2', 'host add db 10.0.0.3');
-  await site.must('host set --prefix web- --profile web --yes');
+  await site.must('host edit --prefix web- --profile web --yes');
   expect(await site.must('host list --profile web -o value')).toBe('10.0.0.1\n10.0.0.2\n');
   expect(await site.run('profile remove web')).toMatchObject({ code: 4 });
   await site.must('host edit web-1 web-2 --profile= --yes', 'profile remove web --data');
@@ -208,10 +209,26 @@ test('a host moves from its own user-data to that of a profile, and keeps its va
   expect(await metaDataOf(site, 'web-1')).toBe('role: "front"\n');
   await site.must('profile set base --remove-file vendor-data');
   expect((await site.manage('/v1/profiles/base')).files).toEqual(['meta-data']);
-  const exported = await site.must(`export ${folder}/export --exclude /profiles/web`);
-  expect(exported).toContain(
-    'the boot files of /profiles/web are exported even though their path is excluded',
-  );
+});
+
+test('an export writes nothing if an exclusion matches no value, or covers a boot file', async () => {
+  const site = await siteWithProfiles();
+  await site.must('put /roles/db/secret correct-horse-battery-staple');
+  const folder = `${site.folderWith('notes', '')}/export`;
+  for (const [pattern, code, text] of [
+    ['/roles/*/secert', 3, '--exclude /roles/*/secert matches no value'],
+    ['/cloud-init/*/user-data', 3, 'pass --exclude cloud-init'],
+    ['/profiles/web', 4, 'covers the boot file /profiles/web/cloud-init/'],
+    ['/profiles/*/cloud-init/user-data', 4, 'add --exclude cloud-init'],
+  ] as const) {
+    expect(await site.run(`export ${folder} --exclude ${pattern}`)).toEqual({
+      code,
+      output: expect.stringContaining(text),
+    });
+    expect(readdirSync(folder)).toEqual([]);
+  }
+  await site.must(`export ${folder} --exclude /roles --exclude cloud-init`);
+  expect(filesWith('correct-horse-battery-staple', folder)).toEqual([]);
 });
 
 test('a table sets profiles and values, and an empty cell sets nothing', async () => {

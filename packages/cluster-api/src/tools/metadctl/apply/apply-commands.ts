@@ -122,7 +122,8 @@ export function applyCommand(options: ProgramOptions): Command {
     .option(
       '--data_column <heading>',
       "CSV column to store in each host's data at /nodes/NAME (repeatable). " +
-        'Pass "none" to store no columns. Default: all columns that are not used for another purpose',
+        'Pass "none" to store no columns. Default: all columns that are not used for another purpose. ' +
+        'The option is required if a heading suggests a secret',
       collect(String),
     )
     .option(

@@ -53,6 +53,8 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   );
   const actual = withoutEnrolled(all);
   expectKnownFields(actual);
+  expectMatches(flags.exclude ?? [], all);
+  expectNoExcludedBootFile(exclude, actual);
   const files = filesOf(actual, exclude);
   try {
     // `apply` refuses a folder with this marker, so create it first and remove it after all files are synced.
@@ -84,16 +86,6 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     session.warn(
       `the export omits an access limit of some hosts: an address was removed from each, and the next address that the host gets may read no more than the removed address could. If you apply the export to another cluster, a new address of such a host could get more access. For an example, run metadctl host show ${hostWithReleasedGrants.name}`,
     );
-  const isExcluded = matcherOf(flags.exclude ?? []);
-  for (const pattern of flags.exclude ?? [])
-    if (pattern !== CLOUD_INIT && ![...actual.values.keys()].some(matcherOf([pattern])))
-      session.warn(`--exclude ${pattern} matches nothing`);
-  const [owner] =
-    [...actual.bootFiles].find(([one, stored]) => stored.size > 0 && isExcluded(bootPathOf(one))) ?? [];
-  if (owner !== undefined)
-    session.warn(
-      `the boot files of ${printable(owner)} are exported even though their path is excluded; to omit boot files, pass --exclude cloud-init`,
-    );
   const text = [
     `Wrote ${plural(files.size, 'file')} to ${printable(folder)}, from version ${version}.`,
     'The files may contain secrets, so they are readable only by your user. Check them before you commit; --exclude leaves paths out.',
@@ -101,6 +93,33 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   session.show(
     { version, files: files.size },
     { table: () => text.join('\n'), value: () => String(version) },
+  );
+}
+
+/** A pattern with a typo would let the secret into the files. */
+function expectMatches(patterns: readonly string[], { values, bootFiles }: ActualState): void {
+  const paths = [...values.keys(), ...bootFilePathsOf(bootFiles)];
+  const idle = patterns.find((pattern) => pattern !== CLOUD_INIT && !paths.some(matcherOf([pattern])));
+  if (idle !== undefined)
+    throw new CommandError(
+      `nothing was exported, because --exclude ${printable(idle)} matches no value; correct the path, or omit the option. To exclude values that do not exist yet, add the path to exclude.yaml after the export. To omit the boot files, pass --exclude cloud-init`,
+      EXIT.notFound,
+    );
+}
+
+/** The files can't say that only some boot files are missing on purpose, so `apply` would remove those. */
+function expectNoExcludedBootFile(exclude: readonly string[], { bootFiles }: ActualState): void {
+  const path = bootFilePathsOf(bootFiles).find(matcherOf(exclude));
+  if (path !== undefined)
+    throw new CommandError(
+      `nothing was exported, because an excluded path covers the boot file ${printable(path)}, but boot files can only be omitted all together; add --exclude cloud-init, or exclude a narrower path`,
+      EXIT.conflict,
+    );
+}
+
+function bootFilePathsOf(bootFiles: ActualState['bootFiles']): string[] {
+  return [...bootFiles].flatMap(([owner, files]) =>
+    [...files.keys()].map((file) => `${bootPathOf(owner)}/${file}`),
   );
 }
 

@@ -56,8 +56,6 @@ export interface Columns {
   readonly addressLike: readonly number[];
   /** The data columns whose heading suggests a setting, each with its flag. Empty if the user has chosen the data. */
   readonly settingLike: readonly { readonly at: number; readonly flag: SettingFlag }[];
-  /** The data columns whose heading suggests a secret. Empty if the user has chosen the data. */
-  readonly secretLike: readonly number[];
 }
 
 // Headings are compared by their letters and digits only.
@@ -211,8 +209,12 @@ class ColumnChooser {
     const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
     const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
     const secretLike = data_column === undefined ? data.filter((at) => this.#isSecretLike(at)) : [];
+    if (secretLike.length > 0)
+      this.#fail(
+        `${this.#list(secretLike)} may hold secrets, which the guests could read as host data; name each column to store with --data-column HEADING, or pass --data-column none`,
+      );
     const roles = { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data };
-    return { ...roles, addressLike, settingLike, secretLike };
+    return { ...roles, addressLike, settingLike };
   }
 
   #checkMetaKeys(meta: readonly number[]): void {

@@ -137,7 +137,7 @@ class RowReader {
 
   begin({ line, cells }: Row, columns: Columns): void {
     this.#keys = cells.map(keyOf);
-    const { addressLike, settingLike, secretLike } = columns;
+    const { addressLike, settingLike } = columns;
     const where = `${this.#file}:${line}`;
     this.#desired.columnNotes.push(`${where}: ${describeColumns(cells, columns)}`);
     for (const { at, flag } of settingLike)
@@ -148,10 +148,6 @@ class RowReader {
     if (addressLike.length > 0)
       this.#desired.warnings.push(
         `${where}: the addresses in ${listOf(cells, addressLike)} are stored as plain data; to assign them to the hosts, select each address column with --address-column HEADING`,
-      );
-    if (secretLike.length > 0)
-      this.#desired.warnings.push(
-        `${where}: ${listOf(cells, secretLike)} may hold secrets, which would be stored as host data that the guest can read; choose the columns to store with --data-column HEADING, or --data-column none`,
       );
   }
 

@@ -240,7 +240,7 @@ class TreeBuilder {
   #map({ style }: MappingEvent, depth: number): Tree {
     const isFlow = style === COLLECTION_STYLE.FLOW;
     const map = newTreeMap();
-    const merged: Tree[] = [];
+    const merged = newTreeMap();
     while (!this.#consumeEnd()) {
       const event = this.#events[this.#next];
       const key = this.#readTree(depth, isFlow, true);
@@ -254,13 +254,28 @@ class TreeBuilder {
       const scalar = event?.type === EVENT_ID.SCALAR ? event : null;
       if (value === '' && scalar !== null) this.#expectNoHash(scalar);
       if (key !== '<<' || scalar?.style !== SCALAR_STYLE.PLAIN) map[key] = value;
-      else for (const one of Array.isArray(value) ? value : [value]) merged.push(one);
+      else this.#merge(value, merged);
     }
-    for (const other of merged) {
-      if (!isTreeMap(other)) return this.#fail('"<<" merges keys, so it needs an alias such as *defaults');
-      for (const [key, value] of Object.entries(other)) map[key] ??= value;
-    }
+    for (const [key, value] of Object.entries(merged)) map[key] ??= value;
     return map;
+  }
+
+  /**
+   * Adds the keys of one `<<` to those that the map has merged so far. Within its list, the first map wins. Parsers
+   * disagree on which of two `<<` wins, so those must not set the same key.
+   */
+  #merge(value: Tree, merged: Record<string, Tree>): void {
+    const added = newTreeMap();
+    for (const other of Array.isArray(value) ? value : [value]) {
+      if (!isTreeMap(other)) this.#fail('"<<" merges keys, so it needs an alias such as *defaults');
+      for (const [key, value] of Object.entries(other)) added[key] ??= value;
+    }
+    const repeated = Object.keys(added).find((key) => key in merged);
+    if (repeated !== undefined)
+      this.#fail(
+        `the key ${JSON.stringify(repeated.slice(0, 80))} occurs twice, because two "<<" merge it; write one list such as <<: [*first, *second], in which the first wins`,
+      );
+    Object.assign(merged, added);
   }
 
   /** Refuses `colour: #f00`, which YAML would read as an empty value and a comment. */

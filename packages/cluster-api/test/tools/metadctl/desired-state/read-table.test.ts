@@ -317,11 +317,11 @@ test.for([
   'Pass (BMC)',
   'API key',
   'join_token',
-])('the column %s gets a warning, unless it is empty or the data columns are chosen', (heading) => {
+])('the column %s is refused, unless it is empty or the data columns are chosen', (heading) => {
   const table = `Name,IP,Zone,${heading}\napp,10.2.0.5,a,`;
-  expect(read(`${table}0000`).warnings).toEqual([
-    `t.csv:1: "${heading}" may hold secrets, which would be stored as host data that the guest can read; choose the columns to store with --data-column HEADING, or --data-column none`,
-  ]);
+  expect(() => read(`${table}0000`)).toThrow(
+    `t.csv:1: "${heading}" may hold secrets, which the guests could read as host data; name each column to store with --data-column HEADING`,
+  );
   expect(read(table).warnings).toEqual([]);
   expect(read(`${table}x`, { data_column: ['Zone'] })).toMatchObject({
     hosts: ['app 10.2.0.5 zone=a'],
@@ -330,7 +330,7 @@ test.for([
   expect(read(`${table}x`, { data_column: [heading] }).warnings).toEqual([]);
 });
 
-test('headings that only resemble those of secrets get no warning', () => {
+test('headings that only resemble those of secrets are accepted', () => {
   const headings = ['Bypass', 'PCI passthrough', 'GPU pass-through', 'SSH key', 'Secretary', 'power_type'];
   expect(read(`Name,IP,${headings}\napp,10.2.0.5${',x'.repeat(headings.length)}`).warnings).toEqual([]);
 });

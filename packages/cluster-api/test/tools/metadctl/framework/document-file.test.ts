@@ -37,6 +37,17 @@ describe('a file as people save it', () => {
     expect(Object.keys(values)).toHaveLength(7);
   });
 
+  test('two merge keys in one map must not set the same key', () => {
+    const anchors = 'a: &a {x: 1, y: 1}\nb: &b {y: 2}\nz: &z {z: 3}\n';
+    expect(() => read('a.yaml', `${anchors}c:\n  <<: *a\n  <<: *b\n`)).toThrow(
+      /a\.yaml:6: the key "y" occurs twice/,
+    );
+    expect(read('a.yaml', `${anchors}c:\n  <<: *a\n  <<: *z\n`)).toMatchObject({
+      '/p/c/y': '1',
+      '/p/c/z': '3',
+    });
+  });
+
   test('an anchor can be used many times', () => {
     const hosts = Array.from({ length: 500 }, (_, at) => `web-${at}: {ntp: *n}\n`).join('');
     expect(read('a.yaml', `ntp: &n 10.0.0.9\n${hosts}`)['/p/web-499/ntp']).toBe('10.0.0.9');
