@@ -1,6 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, type Ran } from '../../harness/metadctl.ts';
+import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 // metadctl and invited learners, with one voter. The tests build on each other.
@@ -74,7 +75,7 @@ test('learners join with the value of invite', async () => {
   await cluster.start(STAYS);
   const { members } = JSON.parse(await ok('status --wait -o json'));
   expect(members[1]).toMatchObject({ id: cluster.idOf(STAYS), role: 'learner', invitation, absent: false });
-  expect(await ok('erase /nothing --yes')).toContain(
+  expect(await ok('erase /nothing --yes --force')).toContain(
     'All nodes have finished. Earlier backups and removed nodes still',
   );
 });
@@ -94,6 +95,19 @@ test('an invited learner is not promoted, replaced or moved', async () => {
     });
 });
 
+test('status --wait waits for an invited learner that restarts', async () => {
+  const id = cluster.idOf(STAYS);
+  await cluster.stop(STAYS);
+  const waiting = new ScriptProcess(METADCTL, ['status', '--wait', ...cluster.endpoints(1)], {});
+  await waitUntil(
+    () => waiting.log.includes(`waiting for node ${id}: an invited learner is absent`),
+    'the reason',
+  );
+  await cluster.start(STAYS);
+  expect((await waiting.exited).code).toBe(0);
+  expect(waiting.log).toMatch(new RegExp(`^${id} (?!.*absent)`, 'm'));
+});
+
 test('an absent learner is a warning, also for a learner that was added by hand', async () => {
   await cluster.add(BY_HAND, '--standby');
   cluster.launch(BY_HAND);
@@ -105,7 +119,7 @@ test('an absent learner is a warning, also for a learner that was added by hand'
   await cluster.stop(GOES);
   await waitUntil(async () => (await status()).links[id] === false, 'the end of its link');
   for (const node of [1, BY_HAND]) {
-    expect(await ok('status --wait', node)).toMatch(
+    expect(await ok('status --wait --ignore-absent', node)).toMatch(
       new RegExp(`^${id} .* absent for \\w+, removal in (\\d+m|1h)$`, 'm'),
     );
     const findings: { test: string; fault?: string }[] = JSON.parse(await ok('check health -o json', node));
@@ -117,7 +131,7 @@ test('an absent learner is a warning, also for a learner that was added by hand'
 
 test('erase names the absent learner, and does not wait for it', async () => {
   const id = cluster.idOf(GOES);
-  expect(await through(1, 'erase /nothing --yes')).toEqual({
+  expect(await through(1, 'erase /nothing --yes --force')).toEqual({
     code: 5,
     output: expect.stringMatching(
       new RegExp(

@@ -31,8 +31,11 @@ export function statusCommand(options: ProgramOptions): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
     .option(
       '--wait',
-      'Wait, without a time limit, until all members are reachable and have caught up with the leader. ' +
-        'The command does not wait for disconnected invited learners (read-only nodes that have joined with an invitation)',
+      'Wait, without a time limit, until all members are reachable and have caught up with the leader',
+    )
+    .option(
+      '--ignore_absent',
+      'With --wait: do not wait for invited learners (read-only nodes that have joined with an invitation) that are disconnected or broken',
     )
     .option('--watch', 'Show the status again whenever it changes, until you press Ctrl+C')
     .option(
@@ -40,12 +43,11 @@ export function statusCommand(options: ProgramOptions): Command {
       'List every invited learner (a read-only node that has joined with an invitation). ' +
         'By default, if there are more than 10, the table lists only learners that need attention, up to 10',
     )
-    .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
+    .action((flags: { wait?: true; ignore_absent?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const read = async () => compareEndpoints(await readStartingCluster(session), session);
-        const awaited = flags.wait
-          ? await waitUntil(read, explaining(withStandbys(findWaitReason)), session)
-          : null;
+        const find = (view: EndpointsView) => findWaitReason(view, flags.ignore_absent ?? false);
+        const awaited = flags.wait ? await waitUntil(read, explaining(withStandbys(find)), session) : null;
         for (const id of awaited?.standbys ?? []) {
           const { fault, remedy } = standbyFault(id);
           session.warn(`node ${id} is not a member: ${fault}. To repair it, ${remedy}`);
@@ -73,7 +75,7 @@ interface WaitReason {
 }
 
 /** Returns what `--wait` waits for, or null. */
-function findWaitReason(view: EndpointsView): WaitReason | null {
+function findWaitReason(view: EndpointsView, ignoresAbsent: boolean): WaitReason | null {
   const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
   // itself. So `--wait` stops waiting, and the command fails at once.
@@ -87,9 +89,18 @@ function findWaitReason(view: EndpointsView): WaitReason | null {
       why: checkMembers(NOT_CAUGHT_UP, view, laggingMembers),
     };
   const laggingLearners = view.invited.filter((learner) => isCatchingUp(learner, view));
-  return laggingLearners.length === 0
-    ? null
-    : { what: `waiting for ${listNodes(laggingLearners)} to catch up`, why: null };
+  if (laggingLearners.length > 0)
+    return { what: `waiting for ${listNodes(laggingLearners)} to catch up`, why: null };
+  const missing = view.invited.filter((learner) => !hasCaughtUp(learner) || isStuck(learner));
+  if (ignoresAbsent || missing[0] === undefined) return null;
+  return {
+    what: `waiting for ${listNodes(missing)}`,
+    why: {
+      fault: 'an invited learner is absent or has a problem; see metadctl status',
+      remedy:
+        'start the learner, or run metadctl member remove ID. To continue without it, add --ignore-absent',
+    },
+  };
 }
 
 type FindWaitReason = (view: EndpointsView) => WaitReason | null;
