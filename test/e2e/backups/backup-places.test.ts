@@ -55,7 +55,9 @@ beforeEach(async () => {
 afterAll(() => bucket.close());
 
 test('a job that goes on does not hide one that has died, until its place is retired', async () => {
-  expect(await run('backup', PLACE, '--every', '1s')).toEqual(ended(0, `for the place ${BUCKET_NAME}`));
+  expect(await run('backup', PLACE, '--unencrypted', '--every', '1s')).toEqual(
+    ended(0, `for the place ${BUCKET_NAME}`),
+  );
   await run('backup', folder, '--every', '1d', '--place', 'the "near" \\ one');
   await waitUntil(async () => (await places()).some(({ overdue }) => overdue), 'an overdue place');
   expect((await run('check', 'health')).output.match(/backups: .*/g)).toEqual([
@@ -79,7 +81,7 @@ test('a job that goes on does not hide one that has died, until its place is ret
 });
 
 test('one backup by hand raises no alert of its own, and a second one makes the place daily', async () => {
-  await run('backup', PLACE, '--every', '1s');
+  await run('backup', PLACE, '--unencrypted', '--every', '1s');
   await run('backup', folder);
   await waitUntil(async () => (await records()).last_backup?.overdue, 'two periods');
   expect(await places()).toMatchObject([{ watched: false, overdue: false }, { overdue: true }]);
@@ -120,7 +122,7 @@ test('any folder gets a valid name, and never the content of a linked file', asy
 });
 
 test('beyond the limit of places, a backup is still the last one, with a warning', async () => {
-  await run('backup', PLACE, '--every', '1d');
+  await run('backup', PLACE, '--unencrypted', '--every', '1d');
   const { last_backup: last } = await records();
   const { time: _, age_ms: __, overdue: ___, ...record } = last ?? expect.unreachable();
   for (let i = 1; i < MAX_BACKUP_PLACES; i += 1) {
@@ -140,9 +142,16 @@ test('an endpoint that ends in the bucket records nothing, also with a key that 
   for (const mayList of [true, false]) {
     bucket.fault = ({ method }, response) =>
       !mayList && method === 'GET' && refuse(response, 403, 'AccessDenied');
-    expect(await runWith({ AWS_ENDPOINT_URL: `${ENDPOINT}/bucket` }, 'backup', PLACE, '--keep', '1')).toEqual(
-      ended(1, /restore would not find the backup .*without the bucket/),
-    );
+    expect(
+      await runWith(
+        { AWS_ENDPOINT_URL: `${ENDPOINT}/bucket` },
+        'backup',
+        PLACE,
+        '--unencrypted',
+        '--keep',
+        '1',
+      ),
+    ).toEqual(ended(1, /restore would not find the backup .*without the bucket/));
   }
   expect([(await records()).last_backup?.time, await places()]).toEqual([before, []]);
   expect([...bucket.objects.keys()][0]).toContain('20200101');
@@ -150,7 +159,7 @@ test('an endpoint that ends in the bucket records nothing, also with a key that 
 
 test('a key that may only store gets its backups recorded as unchecked', async () => {
   bucket.fault = ({ method }, response) => method !== 'PUT' && refuse(response, 403, 'AccessDenied');
-  expect(await run('backup', PLACE, '--every', '1d', '--keep', '1')).toEqual(
+  expect(await run('backup', PLACE, '--unencrypted', '--every', '1d', '--keep', '1')).toEqual(
     ended(
       0,
       /could not list the bucket to check that a restore would find it.*recorded it.*older ones remain/s,
@@ -161,7 +170,9 @@ test('a key that may only store gets its backups recorded as unchecked', async (
 
 test('a listing that is refused for another reason than a missing right records nothing', async () => {
   bucket.fault = ({ method }, response) => method === 'GET' && refuse(response, 403, 'SignatureDoesNotMatch');
-  expect(await run('backup', PLACE)).toEqual(ended(1, /restore would not find.*SignatureDoesNotMatch/));
+  expect(await run('backup', PLACE, '--unencrypted')).toEqual(
+    ended(1, /restore would not find.*SignatureDoesNotMatch/),
+  );
   expect(await places()).toEqual([]);
 });
 
@@ -172,7 +183,7 @@ test('an upload is judged by its status and body, and versions that stay are not
     if (method === 'DELETE') response.setHeader('x-amz-delete-marker', 'true');
     return false;
   };
-  const ran = await run('backup', PLACE, '--keep', '1');
+  const ran = await run('backup', PLACE, '--unencrypted', '--keep', '1');
   expect(ran).toEqual(
     ended(0, /recorded it.*marked 1 older backup as deleted; the bucket keeps all versions/s),
   );
@@ -190,7 +201,9 @@ test('server-side encryption is asked for in signed headers, and a server that i
   };
   const warned = [];
   for (const env of [{}, { AWS_S3_SSE: 'AES256' }, { AWS_S3_SSE_KMS_KEY_ID: 'alias/metad' }])
-    warned.push((await runWith(env, 'backup', PLACE)).output.includes('not confirmed the server-side'));
+    warned.push(
+      (await runWith(env, 'backup', PLACE, '--unencrypted')).output.includes('not confirmed the server-side'),
+    );
   expect(warned).toEqual([false, true, false]);
   expect(uploads).toEqual([
     [undefined, undefined, false],
@@ -198,7 +211,7 @@ test('server-side encryption is asked for in signed headers, and a server that i
     ['aws:kms', 'alias/metad', true],
   ]);
   for (const env of [{ AWS_S3_SSE: 'yes' }, { AWS_S3_SSE: 'AES256', AWS_S3_SSE_KMS_KEY_ID: 'key' }])
-    expect(await runWith(env, 'backup', PLACE)).toEqual(ended(2, 'AWS_S3_SSE'));
+    expect(await runWith(env, 'backup', PLACE, '--unencrypted')).toEqual(ended(2, 'AWS_S3_SSE'));
 });
 
 test('only the bucket is reached through a proxy, whose password is never shown', async () => {
@@ -220,7 +233,7 @@ test('only the bucket is reached through a proxy, whose password is never shown'
     https_proxy: `http://me:hush@${host}`,
     no_proxy: 'example.com',
   };
-  expect(await runWith(env, 'backup', PLACE)).toEqual(ended(0, 'recorded it'));
+  expect(await runWith(env, 'backup', PLACE, '--unencrypted')).toEqual(ended(0, 'recorded it'));
   expect([...seen]).toEqual(['PUT', 'GET'].map((method) => `${method} ${ENDPOINT} Basic ${btoa('me:hush')}`));
 
   const refused = await runWith(

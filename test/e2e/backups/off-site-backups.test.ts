@@ -269,7 +269,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
 
   test('a backup by hand keeps the period of the timers', async () => {
     await run('backup', folder, '--every', '7d');
-    await run('backup', `${PLACE}by-hand`);
+    await run('backup', `${PLACE}by-hand`, encrypted);
     expect(await lastBackup()).toMatchObject({
       location: expect.stringContaining(PLACE),
       every_seconds: 7 * 86_400,
@@ -350,6 +350,8 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     const [secret = ''] = /AGE-SECRET-KEY-\w+/.exec(readFileSync(ANN, 'utf8')) ?? [];
     writeFileSync(join(folder, 'cut'), `# a comment\r\n${secret.slice(0, -1)}\r\n`);
     for (const [expected, ...args] of [
+      [failed('pass --recipient with a public key from age-keygen, or --unencrypted', 2), 'backup', PLACE],
+      [failed('cannot be used with', 2), 'backup', PLACE, encrypted, '--unencrypted'],
       [failed('expected a public key', 2), 'backup', PLACE, '--recipient', ''],
       [failed('expected a public key', 2), 'backup', PLACE, encrypted.slice(0, -1)],
       [failed('this is a private key', 2), 'backup', PLACE, '--recipient', secret],

@@ -1,3 +1,4 @@
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -78,6 +79,34 @@ test('after an erase, no data directory and no new backup has the secret', async
   expect(await metadctlOk('history', '/nodes/web', ...cluster.endpoints(1))).toContain(
     'erased: the old value of /nodes/web/',
   );
+});
+
+test('an erase fails for a mistyped path, and while a node keeps earlier data in a folder', async () => {
+  const run = (line: string) => metadctl(...line.split(' '), ...cluster.endpoints(1));
+  await cluster.client([1]).data.merge('/key', SECRET);
+  await cluster.client([1]).data.delete('/key');
+  const version = await cluster.version(1);
+  expect(await run('erase /kye --yes')).toEqual({
+    code: 3,
+    output: expect.stringContaining('check the spelling'),
+  });
+  expect(await cluster.version(1)).toBe(version);
+
+  const old = join(cluster.node(2).dataDir, 'old-20270101-000000-1');
+  mkdirSync(old);
+  expect(await run('erase /key --yes')).toEqual({
+    code: 5,
+    output: expect.stringMatching(
+      /\nnode 2: has earlier data .* old-20270101-000000-1\nmetadctl: node 2 may still have/,
+    ),
+  });
+  expect((await run('status')).output).toMatch(/^2 .* earlier data in old-20270101-000000-1/m);
+  rmSync(old, { recursive: true });
+  expect((await run('status')).output).not.toContain('earlier data');
+  expect(await run('erase /key --force --yes')).toEqual({
+    code: 0,
+    output: expect.stringContaining('All nodes have finished'),
+  });
 });
 
 test('member shrink gives free pages back, and keeps the history', async () => {

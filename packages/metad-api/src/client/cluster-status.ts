@@ -53,6 +53,8 @@ export interface ClusterStatus {
   /** The version of the last erase in the node's state, and of the last one that has left its files. */
   readonly erased_version: number;
   readonly cleared_version: number;
+  /** The folders in the data directory with earlier data, which no erase reaches. Omitted if there are none. */
+  readonly old_data?: readonly string[] | undefined;
   /** What a rewrite of the node's files is doing, or why the last one failed. */
   readonly rewrite: string | null;
   /** Threads of the node that don't respond, such as `http`. */

@@ -26,6 +26,7 @@ const REPORTED = z.object({
   disk_short: shape.disk_short,
   erased_version: shape.erased_version,
   cleared_version: shape.cleared_version,
+  old_data: z.array(TEXT).max(10).optional(),
   rewrite: TEXT.nullable(),
   stuck_threads: z.array(TEXT).max(4),
   overloaded: z.array(TEXT).max(4),

@@ -14,6 +14,7 @@ import type { DataChecks } from '../../node/integrity/data-checks.ts';
 import type { TransferPolicy } from '../../node/leadership/transfer-policy.ts';
 import type { VoterConditions } from '../../node/leadership/voter-conditions.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import { findOldData } from '../../node/membership/data-directory.ts';
 import type { DelayMeter } from '../../node/slowness/delay-meter.ts';
 import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
@@ -91,6 +92,7 @@ export function statusOf(parts: StatusParts): NodeStatus {
     version: node.version,
     erased_version: state.erasedVersion,
     cleared_version: log.clearedVersion,
+    old_data: findOldData(parts.currentConfig().dataDir),
     rewrite: parts.snapshots.rewrites.progress,
     snapshots_to: [...status.peers].flatMap(([id, peer]) => (peer.state === 'snapshot' ? [id] : [])),
     release: PACKAGE_VERSION,

@@ -177,6 +177,12 @@ const TYPED = {
   cleared_version: COUNT.describe(
     "The data version of the last permanent erase whose data has also been purged from the node's files",
   ),
+  old_data: z
+    .array(z.string())
+    .optional()
+    .describe(
+      'Up to 10 folders in the data directory in which a replacement or a restore has left data. An erase does not change them. Omitted if there are none',
+    ),
   rewrite: z
     .string()
     .nullable()

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
 import {
@@ -8,6 +8,7 @@ import {
   KEPT_SESSIONS_LEVEL,
   restoreBackup,
   restoredIssuerSettings,
+  verifyBackup,
   writeDurably,
 } from '@metad/kv-store/internal';
 import { restoredGatewayKeys, restoredSessionSettings } from '@metad/metad-api/internal';
@@ -122,14 +123,19 @@ interface RestoredNode {
 
 /** Restores a backup from a file or a pipe. A refused backup leaves nothing behind. Rejects with a StoreError. */
 export async function restoreFrom(
-  input: Omit<BackupInput, 'parent'>,
+  input: Omit<BackupInput, 'parent'> & {
+    readonly onManifest?: ((manifest: SnapshotManifest) => void) | undefined;
+  },
   target: RestoredNode,
 ): Promise<Restored> {
   refuseExistingData(target.dataDir, 'stop that node and move its directory aside');
   // A temporary copy goes to the disk of the data: TMPDIR may be small or read-only.
   let parent = resolve(target.dataDir);
   while (!existsSync(parent)) parent = dirname(parent);
-  return await withBackupFile({ ...input, parent }, (backup) => restoreCluster(backup, target));
+  return await withBackupFile({ ...input, parent }, (backup) => {
+    input.onManifest?.(verifyBackup(backup));
+    return restoreCluster(backup, target);
+  });
 }
 
 /**
@@ -188,4 +194,19 @@ export async function restoreIfAsked(
   logger.info({ cluster, version, backup: backup.version }, `restored ${inputName(file)} to a new cluster`);
   logger.info(ONE_RESTORE_ADVICE.join(' '));
   if (warning !== null) logger.warn(warning);
+}
+
+const MAX_OLD_FOLDERS = 10;
+
+/**
+ * Lists the folders in which `metadctl cluster` has set data aside or staged a restore. Undefined if there are none, or
+ * if the directory can't be read: the node must still report its status when its disk fails.
+ */
+export function findOldData(dataDir: string): string[] | undefined {
+  try {
+    const names = readdirSync(dataDir).filter((name) => /^(?:old-|restoring|restored$)/.test(name));
+    return names.length === 0 ? undefined : names.sort().slice(0, MAX_OLD_FOLDERS);
+  } catch {
+    return undefined;
+  }
 }

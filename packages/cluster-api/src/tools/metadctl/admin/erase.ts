@@ -27,6 +27,7 @@ const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 interface EraseFlags {
   readonly host?: string;
   readonly yes?: true;
+  readonly force?: true;
   readonly dry_run?: true;
   readonly timeout: number;
 }
@@ -43,6 +44,7 @@ export function eraseCommand(options: ProgramOptions): Command {
       'Instead of a path, erase the old cloud-init files and old data of this host, even if the host has been removed',
     )
     .option('--yes', 'Do not ask for confirmation')
+    .option('--force', 'Rewrite the files of all nodes even if the path has no current or old values')
     .option('--dry_run', 'Show what would be erased, and change nothing')
     .addOption(
       new Option(
@@ -71,8 +73,11 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   const { client, signal, output, print, show, warn } = session;
   const preview = await client.previewErase(path, { signal });
   const hidden = await findHidden(preview, session);
-  if (preview.versions === 0 && hidden.length === 0)
-    warn(`the history has no old value at ${preview.path}; check the spelling`);
+  if (preview.versions === 0 && !preview.present && !flags.force)
+    throw new CommandError(
+      `nothing was erased, because ${printable(preview.path)} has no current value, and no old value in the history; check the spelling. A value that has left the history may still be in the nodes' files; to erase it there, add --force`,
+      EXIT.notFound,
+    );
   if (preview.present)
     warn(
       `${preview.path} has current values, which are not erased; to erase a secret, delete or replace it first`,
@@ -98,10 +103,17 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
     },
   );
   if (unfinishedMembers.length === 0) return;
+  const advice = unfinishedMembers.some(hasOldData)
+    ? 'Delete the folders with earlier data, which metadctl status also lists. Each node completes the rest of the erase'
+    : 'Each node completes the erase';
   throw new CommandError(
-    `${listNodes(unfinishedMembers)} may still have the values. Each node completes the erase automatically as soon as it can; watch metadctl status. Nodes that were removed from the cluster keep their copies`,
+    `${listNodes(unfinishedMembers)} may still have the values. ${advice} automatically as soon as it can; watch metadctl status. Nodes that were removed from the cluster keep their copies`,
     EXIT.unavailable,
   );
+}
+
+function hasOldData({ status }: Member): boolean {
+  return status?.old_data !== undefined;
 }
 
 const DONE = 'All nodes have finished. Earlier backups and removed nodes still have the values.';
@@ -131,7 +143,8 @@ async function findHidden(
 
 /**
  * Waits until each member reports that its files no longer hold the erased values. The nodes rewrite their files by
- * themselves; this only watches. Returns the members that have not finished. Does not wait for those that are down.
+ * themselves; this only watches. Returns the members that have not finished, or that keep earlier data in a folder.
+ * Does not wait for those that are down.
  */
 async function waitForNodes(
   version: number,
@@ -139,12 +152,13 @@ async function waitForNodes(
   { client, signal }: ManageSession,
 ): Promise<Member[]> {
   const endsAt = performance.now() + timeoutMs;
+  const isRewriting = ({ status }: Member) => (status?.cleared_version ?? 0) < version;
   const readUnfinished = async () => {
     const { members, invited } = await readCluster(client.cluster, { signal });
-    return [...members, ...invited].filter(({ status }) => (status?.cleared_version ?? 0) < version);
+    return [...members, ...invited].filter((one) => isRewriting(one) || hasOldData(one));
   };
   const findObstacle = (unfinishedMembers: readonly Member[]): string | null => {
-    const working = unfinishedMembers.filter(mayFinish);
+    const working = unfinishedMembers.filter((one) => isRewriting(one) && mayFinish(one));
     return working.length === 0 || performance.now() > endsAt ? null : `waiting for ${listNodes(working)}`;
   };
   return await waitUntil(readUnfinished, findObstacle, { signal });
@@ -171,6 +185,8 @@ function obstacleOf(member: Member, version: number): string {
   if (noAnswer?.cause === 'noLink')
     return 'is an invited learner; to see its status, specify the leader in --endpoints';
   if (status === null) return 'does not respond';
+  if (status.old_data !== undefined)
+    return `has earlier data in its data directory, in ${printable(status.old_data.join(', '))}`;
   if (status.erased_version < version) return 'has not applied the erase';
   return printable(status.rewrite ?? 'has not begun to rewrite its files');
 }

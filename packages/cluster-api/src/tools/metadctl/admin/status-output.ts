@@ -146,6 +146,7 @@ function documentOf(member: Member, view: ClusterView, lastEraseVersion: number)
     stuck_threads: status?.stuck_threads ?? null,
     dropped_log_lines: status?.dropped_log_lines ?? null,
     erase_finished: status && status.cleared_version >= lastEraseVersion,
+    ...(status?.old_data && { old_data: status.old_data }),
     ...(isInvited(member) && {
       invitation: member.invitation,
       absent: member.isAbsent,
@@ -201,6 +202,9 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(slowNote === null ? [] : [slowNote]),
       ...(status.disk_short ? ['disk nearly full'] : []),
+      ...(status.old_data && lastEraseVersion > 0
+        ? [`earlier data in ${printable(status.old_data.join(' '))}`]
+        : []),
       ...(status.cleared_version < lastEraseVersion
         ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]
         : []),

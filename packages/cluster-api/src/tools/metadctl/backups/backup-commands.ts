@@ -57,6 +57,12 @@ function backupCommand(options: ProgramOptions): Command {
       'Compress the backup, and encrypt it for this public key from age-keygen (repeatable)',
       collect,
     )
+    .addOption(
+      new Option(
+        '--unencrypted',
+        'Allow a backup to a bucket without --recipient. Anyone who can read the bucket can then read all data',
+      ).conflicts('recipient'),
+    )
     .option(
       '--keep <count>',
       "Number of this cluster's most recent backups to keep in the target folder or bucket; older backups are deleted. Default: all",
@@ -114,6 +120,7 @@ function backupCommand(options: ProgramOptions): Command {
 
 interface BackupFlags {
   readonly recipient?: readonly string[];
+  readonly unencrypted?: true;
   readonly keep?: number | 'all';
   /** In milliseconds. */
   readonly every?: number;
@@ -189,7 +196,11 @@ async function backUpTo(
     );
   const target = targetAt(destination, { interruption: () => signal });
   if (target instanceof Folder) target.create();
-  else if (!encrypt) warn('without --recipient, whoever can read the bucket can read all data');
+  else if (!encrypt && !flags.unencrypted)
+    throw new CommandError(
+      'anyone who can read the bucket could read all data, including secrets; pass --recipient with a public key from age-keygen, or --unencrypted to accept that',
+      EXIT.usage,
+    );
   const report = await backUpToTarget({
     cluster,
     target,

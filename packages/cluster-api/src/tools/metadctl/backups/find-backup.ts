@@ -32,10 +32,12 @@ export interface BackupSourceFlags {
   readonly cluster?: string;
   /** The cluster to take if it has the newest backup of a target, and `cluster` is not given. */
   readonly usualCluster?: string | undefined;
+  /** Whether an unconfirmed newest backup is an error, and not a warning, if an older one may be confirmed. */
+  readonly isForRestore?: boolean;
 }
 
 export interface FoundBackup extends BackupInput {
-  /** Call it once the backup is read. It warns if only the manifest shows that the chosen backup is unconfirmed. */
+  /** Call it before the backup is used: only the manifest may show that the chosen backup is unconfirmed. */
   readonly onManifest?: ((manifest: SnapshotManifest) => void) | undefined;
 }
 
@@ -69,7 +71,7 @@ export function isBackupFolder(path: string, { identity, cluster }: BackupSource
 /** Reads the private keys, and returns a function that finds the backup which a source stands for. */
 export async function backupFinder(
   sources: readonly string[],
-  { identity = [], cluster, usualCluster }: BackupSourceFlags,
+  { identity = [], cluster, usualCluster, isForRestore = false }: BackupSourceFlags,
   options: ProgramOptions,
 ): Promise<(source: string) => Promise<FoundBackup>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
@@ -97,7 +99,8 @@ export async function backupFinder(
       cluster ?? (newestOf(all, Date.now())?.cluster === usualCluster ? usualCluster : undefined);
     const others = all.length === 0 && !isUrl(source) && cluster === undefined ? readdirSync(source) : [];
     const named = object ?? others.sort().findLast((one) => OCCASIONAL_NAME.test(one));
-    const { name, onManifest } = named === undefined ? chooseNewest(all, target, wanted) : { name: named };
+    const { name, onManifest } =
+      named === undefined ? chooseNewest(all, target, { cluster: wanted, isForRestore }) : { name: named };
     // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
     // plant an unencrypted one, even without the public key.
     const mustBeEncrypted = isTarget && decrypt !== undefined;
@@ -121,7 +124,7 @@ const MAX_LISTED_CLUSTERS = 10;
 function chooseNewest(
   all: readonly StoredBackup[],
   { location }: BackupTarget,
-  cluster: string | undefined,
+  { cluster, isForRestore }: { readonly cluster: string | undefined; readonly isForRestore: boolean },
 ): Pick<FoundBackup, 'onManifest'> & { readonly name: string } {
   const now = Date.now();
   const backups = ofCluster(all, cluster);
@@ -147,16 +150,18 @@ function chooseNewest(
   const unmarked = backups.filter((backup) => backup !== newest && !backup.isUnconfirmed);
   const other = newestOf(unmarked, now);
   if (other === undefined) return newest;
-  const warn = (remedy: string) =>
-    process.stderr.write(
-      `metadctl: warning: the newest backup is unconfirmed, so it may contain undetected damage from its source node; ${remedy} ${location}${other.name}\n`,
-    );
-  if (newest.isUnconfirmed) warn('to use the last confirmed backup, specify');
+  const report = (older: string) => {
+    const text = `the newest backup is unconfirmed, so it may contain undetected damage from its source node: ${location}${newest.name}. ${older}: ${location}${other.name}`;
+    if (isForRestore)
+      throw new CommandError(`${text}. Nothing was restored; specify the backup that you want`);
+    process.stderr.write(`metadctl: warning: ${text}\n`);
+  };
+  if (newest.isUnconfirmed) report('The last confirmed backup is older, so it may be missing writes');
   // The newest backup may be unconfirmed although it has no `.unconfirmed` marker file. Then the same may hold for
-  // `other`, so this warning does not call it confirmed.
+  // `other`, so this message does not call it confirmed.
   const onManifest = (manifest: SnapshotManifest) => {
     if (!newest.isUnconfirmed && lacksConfirmation(manifest))
-      warn('to see whether an older one is confirmed, run metadctl verify');
+      report('metadctl verify shows whether this older backup is confirmed');
   };
   return { name: newest.name, onManifest };
 }

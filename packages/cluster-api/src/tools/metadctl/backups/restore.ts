@@ -17,7 +17,7 @@ export interface RestoreFlags extends BackupSourceFlags {
 export async function restore(source: string, flags: RestoreFlags, options: ProgramOptions): Promise<void> {
   const { data_dir, id, advertise_cluster, keep_sessions } = flags;
   const { print } = options;
-  const findBackup = await backupFinder([source], flags, options);
+  const findBackup = await backupFinder([source], { ...flags, isForRestore: true }, options);
   const input = await findBackup(source);
   const restored = await restoreFrom(input, {
     dataDir: data_dir,
@@ -26,7 +26,6 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
     keepsSessions: keep_sessions,
     afterVersion: flags.after_version,
   });
-  input.onManifest?.(restored.backup);
   print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
   print(`  checksum ${restored.backup.checksum}`);
   if (restored.backup.confirmedBy.length === 0)

@@ -41,7 +41,9 @@ export async function withBackup<T>(
   const isOwn = existsSync(source) && realpathSync(source) === join(keys.path, 'backups');
   const identity = flags.identity ?? (keys.has(KEY) && !isOwn ? [join(keys.path, KEY)] : []);
   const usualCluster = record.restore?.unfinished?.backup?.cluster ?? record.cluster;
-  const input = await (await backupFinder([source], { ...flags, identity, usualCluster }, options))(source);
+  const input = await (
+    await backupFinder([source], { ...flags, identity, usualCluster, isForRestore: true }, options)
+  )(source);
   return await withBackupFile(input, async (file) => {
     const manifest = verifyBackup(file);
     input.onManifest?.(manifest);

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -55,20 +55,19 @@ describe.for(['verify', 'restore'] as const)('%s', (command) => {
     return write.mock.calls.map(([text]) => String(text));
   }
 
-  test('warns of an unconfirmed backup that has lost its marker, and names an older one without a marker', async () => {
-    const older = store(1, [1, 2]);
-    writeFileSync(markerOf(store(2, [])), '');
-    store(3, []);
-    const found = await warnings();
-    expect(found).toEqual([expect.stringContaining('the newest backup is unconfirmed')]);
-    expect(found[0]).toContain(older);
-  });
-
-  test('warns once of one that has its marker', async () => {
-    store(1, [1, 2]);
-    writeFileSync(markerOf(store(2, [])), '');
-    expect(await warnings()).toEqual([expect.stringContaining('to use the last confirmed backup')]);
-  });
+  test.for(['has', 'has lost'])(
+    'names an unconfirmed newest backup that %s its marker, and an older one',
+    async (has) => {
+      const older = store(1, [1, 2]);
+      writeFileSync(markerOf(store(2, [])), '');
+      const newest = store(3, []);
+      if (has === 'has') writeFileSync(markerOf(newest), '');
+      const message = expect.stringMatching(`the newest backup is unconfirmed.*: ${newest}\\. .*: ${older}`);
+      if (command === 'verify') expect(await warnings()).toEqual([message]);
+      else await expect(warnings()).rejects.toMatchObject({ message });
+      expect(existsSync(join(dir, 'new'))).toBe(false);
+    },
+  );
 
   test.for([
     ['is confirmed', [[], [1, 2]], 6],
