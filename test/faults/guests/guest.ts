@@ -148,7 +148,7 @@ export class Guest {
         if (!hasEvents) continue;
         const events = text.split('\n\n');
         text = events.pop() ?? '';
-        for (const [, id, data = ''] of events.join('\n').matchAll(/^id: (\d+)\ndata: (.*)$/gm))
+        for (const [, data = '', id] of events.join('\n').matchAll(/^data: (.*)\nid: (\d+)$/gm))
           note({
             status: data === 'null' ? 404 : 200,
             version: Number(id),

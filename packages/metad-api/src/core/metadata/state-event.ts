@@ -24,7 +24,7 @@ export const STOPPING = 'event: stopping\ndata: null\n\n';
  * clients get the new owner's state as a change.
  */
 export function handoverEvent(version: number): string {
-  return `event: missing\nid: ${version}\ndata: null\n\nid\n\n`;
+  return `event: missing\ndata: null\nid: ${version}\n\nid\n\n`;
 }
 
 /** Cached responses are shared between clients, and so are their events. */
@@ -42,19 +42,21 @@ export function stateEventOf(answer: Answer): Promise<StateEvent> {
 
 async function makeEvent({ status, version, body }: Answer): Promise<StateEvent> {
   const [type, data] = status === 200 ? ['state', body] : ['missing', 'null'];
-  const head = `event: ${type}\nid: ${version}\ndata: `;
+  const head = `event: ${type}\ndata: `;
+  // The id follows the data, because some clients keep the id of an event that broke off, and would resume after it.
+  const tail = `\nid: ${version}\n\n`;
   const mac = createCipheriv('aes-128-gcm', DIGEST_KEY, DIGEST_NONCE);
   let frame: StateEvent['frame'];
   if (typeof data === 'string') {
-    const text = Buffer.from(`${head}${data}${FRAME_END}`);
-    mac.setAAD(text.subarray(head.length, -FRAME_END.length));
+    const text = Buffer.from(`${head}${data}${tail}`);
+    mac.setAAD(text.subarray(head.length, -tail.length));
     frame = [text];
   } else {
     for (const [i, batch] of inBatches(data).entries()) {
       if (i > 0) await nextTurn();
       for (const piece of batch) mac.setAAD(piece);
     }
-    frame = [head, ...data, FRAME_END];
+    frame = [head, ...data, tail];
   }
   mac.final();
   return { frame, digest: mac.getAuthTag().toString('base64') };
@@ -66,8 +68,6 @@ async function makeEvent({ status, version, body }: Answer): Promise<StateEvent>
  */
 const DIGEST_KEY = randomBytes(16);
 const DIGEST_NONCE = Buffer.alloc(12);
-
-const FRAME_END = '\n\n';
 
 /**
  * Keeps the connection alive. With a version, it also tells the client that it has seen all changes up to that version.

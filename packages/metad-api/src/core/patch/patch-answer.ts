@@ -24,19 +24,17 @@ export function contentOf({ status, contentType, body }: Answer): 'patch' | 'bra
 }
 
 /**
- * Returns the event for a response in a stream of patches, in pieces, and advances the copy. The event has two ids. Clients
- * keep the last one, the cursor. Gateways look for an id that is a plain version.
+ * Returns the event for a response in a stream of patches, in pieces, and advances the copy. The event ends with two ids.
+ * Clients keep the last one, the cursor. Gateways look for an id that is a plain version.
  */
 export function patchStreamEvent(answer: Answer, version: Version, copy: ClientCopy): (string | Buffer)[] {
   const base = copy.cursor;
   const content = contentOf(answer);
-  const ids = `id: ${version}\nid: ${copy.advance(version, content)}`;
-  if (answer.status !== 200) return [`event: missing\n${ids}\ndata: null\n\n`];
+  const ids = `\nid: ${version}\nid: ${copy.advance(version, content)}\n\n`;
+  if (answer.status !== 200) return [`event: missing\ndata: null${ids}`];
   const isPatch = content === 'patch';
-  const start = isPatch
-    ? `event: patch\n${ids}\ndata: {"base":"${base}","patch":`
-    : `event: state\n${ids}\ndata: `;
-  const end = isPatch ? '}\n\n' : '\n\n';
+  const start = isPatch ? `event: patch\ndata: {"base":"${base}","patch":` : 'event: state\ndata: ';
+  const end = isPatch ? `}${ids}` : ids;
   const { body } = answer;
   return typeof body === 'string' ? [start + body + end] : [start, ...body, end];
 }

@@ -19,7 +19,7 @@ describe('a stream', () => {
     const stream = await TestStream.open(node, '/nodes/1?pretty=1');
     expect(stream.chunks).toEqual([
       'retry: 1000\n\n',
-      'event: state\nid: 2\ndata: {"ip":"a","name":"one"}\n\n',
+      'event: state\ndata: {"ip":"a","name":"one"}\nid: 2\n\n',
     ]);
     await node.write('PUT', '/v1/data/other', 'y');
     await node.write('PUT', '/v1/data/nodes/1/ip', 'line\nbreak');
@@ -42,6 +42,17 @@ describe('a stream', () => {
     expect(first?.data).toMatchObject({ '1\u2028': { a: text } });
     expect(JSON.stringify(second?.data)).toContain(JSON.stringify({ '\u2029': text }).slice(1, -1));
     expect(stream.chunks.join('')).toMatch(/^[\n -~]+$/);
+  });
+
+  test.for(['', '?patch=true'])('sends no id before the data of its event: /nodes%s', async (query) => {
+    const node = await openNode();
+    const stream = await TestStream.open(node, `/nodes${query}`);
+    await node.write('PUT', '/v1/data/nodes/1/ip', 'b');
+    await node.write('PUT', '/v1/data/nodes/large', 'x'.repeat(100_000));
+    await expect.poll(() => stream.eventsSoFar().length).toBe(3);
+    await node.write('DELETE', '/v1/data/nodes');
+    await expect.poll(() => stream.eventsSoFar().length).toBe(4);
+    expect(stream.chunks.join('')).toMatch(/^retry: 1000\n\n(event: \w+\ndata: .+\n(id: .+\n)+\n){4}$/);
   });
 
   test('has header fields that stop proxies from buffering it', async () => {

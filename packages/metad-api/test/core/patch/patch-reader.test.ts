@@ -190,7 +190,7 @@ test('each event has a plain version for gateways, and then the cursor, which La
   const version = await node.write('PUT', '/v1/data/hosts/a/ip', '8');
   const [{ id = '' } = {}] = await stream.events();
   expect(stream.chunks.join('')).toBe(
-    `retry: 1000\n\n:\n\nevent: patch\nid: ${version}\nid: ${id}\ndata: {"base":"${cursor}","patch":{"hosts":{"a":{"ip":"8"}}}}\n\n`,
+    `retry: 1000\n\n:\n\nevent: patch\ndata: {"base":"${cursor}","patch":{"hosts":{"a":{"ip":"8"}}}}\nid: ${version}\nid: ${id}\n\n`,
   );
   await node.write('PUT', '/v1/data/hosts/b/ip', '9');
   const resumed = await TestStream.open(node, url, { headers: { 'last-event-id': id } });
