@@ -12,6 +12,7 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { readNamedVersions } from './named-versions.ts';
 import type { PendingResponse } from './pending-response.ts';
+import { isLongPollOrStream } from './request-kinds.ts';
 
 interface ConsistencyParts {
   readonly feed: ChangeFeed;
@@ -83,14 +84,16 @@ export class GuestConsistency {
   /**
    * Waits until this node is as fresh as the request demands, and has each version that the request specifies. Returns
    * a problem, or null on success. A version that does not exist in the cluster is accepted, unless it is a
-   * `min_version`. Such a client comes from another cluster, and must get the current state.
+   * `min_version`, or the `X-Metad-Version` of a plain read. Such a client comes from another cluster, and must get the
+   * current state.
    */
   async ensure(response: PendingResponse, atMostMs?: number): Promise<Problem | null> {
     const { feed, freshness, barriers, catchUp } = this.#parts;
     const { request, query } = response;
     const { newest } = readNamedVersions(request, query);
     const reach = async (): Promise<Problem | null> => {
-      const problem = await freshness.ensure(request, query, 'local');
+      const minVersionHeader = isLongPollOrStream(request, query) ? '' : request.header('x-metad-version');
+      const problem = await freshness.ensure(request, query, 'local', minVersionHeader);
       if (problem !== null) return problem;
       response.followOwner();
       if (response.isLinearizable) response.barrier = 'passed';

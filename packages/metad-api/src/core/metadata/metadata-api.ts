@@ -27,6 +27,7 @@ import {
   readPreviousVersion,
   readSwitch,
   readTimeoutMs,
+  readVersion,
   wantsPresentState,
 } from '../http/query-options.ts';
 import { refusesStale } from '../http/stale.ts';
@@ -333,7 +334,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // A gateway may insert `prev_version`, so only the base tells what a client that applies patches has.
     const seen = response.copy === null ? since : response.copy.waitsFrom(since);
     // The client has nothing to wait from, or the cluster has no such version.
-    if (seen === null ? response.copy !== null && !isMistaken : seen > feed.version)
+    const newest = Math.max(seen ?? 0, readVersion(request.header('x-metad-version') ?? null) ?? 0);
+    if ((seen === null && response.copy !== null && !isMistaken) || newest > feed.version)
       return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);

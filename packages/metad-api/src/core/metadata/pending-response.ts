@@ -37,6 +37,7 @@ import type { EventStream } from './event-stream.ts';
 import { readNamedVersions } from './named-versions.ts';
 import { PermitGuard } from './permit-guard.ts';
 import type { PermitEnd, PermitIssuer, PermitWatch } from './permits.ts';
+import { isLongPollOrStream } from './request-kinds.ts';
 import type { ObservedRequest, OpenRequest, RequestRecorder } from './request-recorder.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
@@ -367,7 +368,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       return isValid ? error : errorAnswer(isBehind ? notReached(newest) : REASSIGNED, seen ?? newest);
     }
     // The Node.js client sends this header. Only a lower version makes its watch look for a new cluster.
-    if (isFromOtherCluster && request.header('x-metad-version') !== undefined) return error;
+    const isPlainRead = !isLongPollOrStream(request, query);
+    if (isFromOtherCluster && isPlainRead && request.header('x-metad-version') !== undefined) return error;
     const { wire: _, ...unprepared } = error;
     return { ...unprepared, version: seen ?? newest };
   }

@@ -116,10 +116,11 @@ export class Freshness {
     request: ApiRequest,
     query: URLSearchParams | null,
     fallback: Consistency,
+    minVersionHeader = request.header('x-metad-version'),
   ): Promise<Problem | null> {
     const consistency = readConsistency(query, fallback);
     if (consistency.type === 'problem') return consistency.problem;
-    const minVersion = readMinVersion(query, request.header('x-metad-version'));
+    const minVersion = readMinVersion(query, minVersionHeader);
     if (minVersion.type === 'problem') return minVersion.problem;
     const maxLagMs = readMaxLagMs(query);
     if (maxLagMs.type === 'problem') return maxLagMs.problem;

@@ -58,14 +58,18 @@ describe('a version that the node lacks', () => {
     ['?wait=true', { 'if-none-match': '"50.text"' }],
     ['', { 'if-none-match': 'W/"40", "50.json"' }],
     ['', { 'last-event-id': '50' }],
+    ['?wait=true', { 'x-metad-version': '50' }],
+    ['?wait=true&prev_version=50', { 'x-metad-version': '50' }],
   ];
   const STREAMS: typeof WAITS = [
     ['', { ...EVENTS, 'last-event-id': '50' }],
     ['?last_event_id=50', EVENTS],
     ['?prev_version=50', EVENTS],
+    ['', { ...EVENTS, 'x-metad-version': '50' }],
   ];
   const DEMANDS: typeof WAITS = [
     ['?wait=true&prev_version=50&min_version=50', {}],
+    ['?wait=true&min_version=50', { 'x-metad-version': '50' }],
     ['?min_version=50', {}],
     ['', { 'x-metad-version': '50' }],
   ];
@@ -83,6 +87,12 @@ describe('a version that the node lacks', () => {
     expect(await shown(await node.after(5000, `/self/node/name${query}`, { headers }))).toBe('200 old');
   });
 
+  test('ends a long poll whose other version is current', async () => {
+    const node = await LaggingNode.open();
+    const target = `/self/node/name?wait=true&prev_version=${node.replica.version()}`;
+    expect(await shown(await node.after(5000, target, { headers: { 'x-metad-version': '50' } }))).toBe('200 old');
+  });
+
   test.each(STREAMS)('starts a stream anew if the cluster lacks it too: %s %o', async (query, headers) => {
     const node = await LaggingNode.open();
     const opening = TestStream.open(node, `/self/node/name${query}`, { headers });
@@ -91,13 +101,13 @@ describe('a version that the node lacks', () => {
     expect(await (await opening).data()).toEqual(['old']);
   });
 
-  test('stays refused as a minimum, and only the header of the Node.js client learns the lower version', async () => {
+  test('stays refused as a minimum, and only a plain read with the header learns the lower version', async () => {
     const node = await LaggingNode.open();
     const answers = [];
     for (const [query, headers] of DEMANDS)
       answers.push(await node.after(5000, `/self${query}`, { headers }));
-    expect(answers.map(({ status }) => status)).toEqual([503, 503, 503]);
-    expect(answers.map(versionOf)).toEqual([50, 50, node.replica.version()]);
+    expect(answers.map(({ status }) => status)).toEqual([503, 503, 503, 503]);
+    expect(answers.map(versionOf)).toEqual([50, 50, 50, node.replica.version()]);
   });
 
   test('gives no older 404 when the node catches up with a handover', async () => {
