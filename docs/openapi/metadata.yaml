@@ -172,7 +172,7 @@ components:
         schema: { type: integer, format: int64, minimum: 0 }
       - name: X-Metad-Version
         in: header
-        description: Same as `min_version`
+        description: Same as `min_version`, except that a long poll or a stream gets the current data if the cluster does not have this version
         schema: { type: string }
       - name: If-None-Match
         in: header
@@ -255,6 +255,9 @@ components:
         <<: *error
         description: The path or a parameter is invalid
       "401": *needsSession
+      "403":
+        <<: *error
+        description: The request comes through a proxy that is not trusted, or has an `X-Instance-ID` without a valid signature
       "404":
         description: The path does not exist, or the client may not read it
         headers: *readHeaders

@@ -114,13 +114,13 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await manage('GET', '/v1/mapping/10.0.0.0')).text).toBe('/24/site\t/sites/a\n');
     },
   ],
-  'X-Forwarded-For with --xff: is accepted only from trusted proxies': [
+  'X-Forwarded-For from a sender that is not a trusted proxy: is refused with 403': [
     async () => {
       await put('/v1/data/forwarded', 'yes');
       await put('/v1/mapping/10.0.0.3', { key: '/forwarded' });
       const header = { 'X-Forwarded-For': '10.0.0.3' };
       expect((await guest('/self/key', '127.0.0.1', header)).text).toBe('yes');
-      expect((await guest('/self/key', '127.0.1.2', header)).status).toBe(404);
+      expect((await guest('/self/key', '127.0.1.2', header)).status).toBe(403);
     },
   ],
   '/latest/…, with a key cloud-init in the mapping: returns boot files': [

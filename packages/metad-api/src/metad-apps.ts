@@ -171,8 +171,8 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly onError?: (error: unknown, requestId: string) => void;
   /** Called for each refused request of the manage port, and for each one that changed who may do what. */
   readonly onAudit?: (entry: AuditEntry) => void;
-  /** With `xff`: called for each request whose `X-Forwarded-For` is ignored, because its peer is not a trusted proxy. */
-  readonly onUntrustedProxy?: (peer: string) => void;
+  /** Called for each forwarded request that is refused because its peer is not a trusted proxy. */
+  readonly onUntrustedProxy?: () => void;
   /** Called for each request whose headers specify a network or an instance, but identify no client. */
   readonly onUnidentified?: (peer: string, reason: string) => void;
   /** Called for each metadata read whose `wait` is neither `true` nor `false`. `value` is the client's text. */

@@ -138,6 +138,7 @@ test.for([...DATA_READS, ...BOOT_READS])('%s', LINUX_ONLY, async ([name, path]) 
   await expectStatus(name, 200, { path: `${path}?wait=true&timeout=0.01` });
   await expectStatus(name, 400, { path: `${path}?consistency=eventual` });
   await expectStatus(name, 401, { path, from: WITH_SESSION });
+  await expectStatus(name, 403, { path, headers: { 'X-Instance-ID': 'i-web' } });
   await expectStatus(name, 503, { path: `${path}?min_version=1000000` });
 });
 

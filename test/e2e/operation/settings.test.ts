@@ -164,8 +164,8 @@ describe('X-Forwarded-For', () => {
     },
   );
 
-  test('is ignored otherwise', async () => {
-    expect(json(await cluster.metadata(VARIABLES, '/', client))).toEqual({ here: 'by this machine' });
+  test('is refused otherwise', async () => {
+    expect((await cluster.metadata(VARIABLES, '/', client)).status).toBe(403);
   });
 });
 
@@ -219,7 +219,7 @@ describe('waits', () => {
   /** A read that waits until the client's data changes. */
   function wait(id: number, host: string, query = ''): Promise<Reply> {
     const { signal } = abort[abort.push(new AbortController()) - 1] ?? {};
-    const headers = { Accept: 'application/json', 'X-Forwarded-For': host };
+    const headers = { Accept: 'application/json', ...(host !== here && { 'X-Forwarded-For': host }) };
     const { metadata: port } = cluster.node(id).ports;
     const reply = send({ port, path: `/?wait=true${query}`, headers, signal });
     // A request that is aborted at the end of its test may fail.

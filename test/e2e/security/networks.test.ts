@@ -56,7 +56,7 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
     expect(await secretAt(blue, await tokenAt(blue))).toBe('blue');
     expect([await secretAt(metadata, FORWARDED), await secretAt(metadata, signed)]).toEqual(['vm', 'vm']);
     // Here, 127.0.0.1 is a tenant's address, and no proxy.
-    expect([await secretAt(red, FORWARDED), await secretAt(red, signed)]).toEqual(['red', 403]);
+    expect([await secretAt(red, FORWARDED), await secretAt(red, signed)]).toEqual([403, 403]);
   };
   await expectTenants(1);
 

@@ -105,12 +105,6 @@ const STORIES: Record<string, Story> = {
     seen: ['a', null, 'a'],
   },
   'a new proxy': { start: [RED_HOST], calls: [PROXIED], sent: viaProxy('red'), seen: [null, 'a'] },
-  'a new proxy of the default network': {
-    start: [HOST],
-    calls: [['PUT', '/v1/networks/default', { proxies: [PROXY] }]],
-    sent: viaProxy('default'),
-    seen: [null, 'a'],
-  },
   'the registration of an instance': {
     start: [NEUTRON],
     calls: [RED_HOST],
@@ -171,7 +165,7 @@ test('a refused long poll returns the version that it was given', async () => {
   expect([refused.status, versionOf(refused)]).toEqual([401, since]);
 });
 
-const GUESTS = [GUEST, { client: '10.0.0.6' }, viaProxy('red'), viaProxy('default'), viaNeutron('i')];
+const GUESTS = [GUEST, { client: '10.0.0.6' }, viaProxy('red'), viaNeutron('i')];
 const PATHS = [
   '/',
   '/self',

@@ -56,7 +56,8 @@ export class GuestConsistency {
    * the barrier only after a 404, because looking up the caller would slow down every cached read.
    */
   needsBarrierAtAdmission(response: PendingResponse, caller: Caller): boolean {
-    if (caller.refusal !== undefined && caller.refusal.reason !== 'notFound') return false;
+    // A lagging node may not know yet that the sender is a proxy of its network.
+    if (caller.refusal && caller.refusal.reason !== 'notFound' && caller.namedBy !== 'networks') return false;
     if (caller.client === null) return lacksBarrier(response) && !isLongPoll(response);
     if (caller.refusal !== undefined) return lacksBarrier(response);
     const { method } = response.request;

@@ -181,6 +181,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
     const held = this.#parts.boots?.holdUnregistered(response, caller);
     if (held) return this.#unwrap(held, form);
+    // A load balancer's health check needs no client, so it works whether or not the load balancer is trusted.
+    if (isRead && response.path === FAVICON && caller.via === 'connection' && caller.refusal)
+      return this.#problem(NOT_FOUND, form);
     // `NOT_FOUND` means that a proxy has specified an unknown instance. A long poll or a stream may stay open until
     // that instance is registered.
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))

@@ -49,6 +49,23 @@ export interface Caller {
   readonly fault?: string;
 }
 
+/** Whether a proxy has sent the request. Such a request must never get the data of the proxy's own address. */
+export function isForwarded(request: Sender): boolean {
+  return (
+    (request.header('x-forwarded-for') ?? request.header('forwarded') ?? request.header('x-real-ip')) !==
+    undefined
+  );
+}
+
+/** The caller of a forwarded request that is refused with this message. */
+export function refusedProxy(message: string): Caller {
+  return { client: null, via: 'connection', refusal: { reason: 'forbidden', message }, fault: message };
+}
+
+const UNTRUSTED_PROXY = refusedProxy(
+  "a forwarded request needs X-Forwarded-For from a trusted proxy; set --xff and --trusted_proxies on the nodes, or add the proxy to its network's proxies",
+);
+
 /**
  * Identifies callers as the original Metad does: by the peer address, or by `X-Forwarded-For` from a trusted proxy.
  * `features/callers` extends this class with networks, gateways and OpenStack.
@@ -63,13 +80,11 @@ export class AddressCallers {
   }
 
   identify(request: Sender): Caller {
-    return this.identifyAddress(request.peerAddress ?? '', request.header('x-forwarded-for'));
-  }
-
-  protected identifyAddress(peerAddress: string, forwardedFor: string | undefined): Caller {
-    return forwardedFor !== undefined && this.#isTrusted(peerAddress)
-      ? { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' }
-      : { client: this.peer(peerAddress), via: 'connection' };
+    const { peerAddress = '' } = request;
+    const forwardedFor = request.header('x-forwarded-for');
+    if (forwardedFor !== undefined && this.#isTrusted(peerAddress))
+      return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
+    return isForwarded(request) ? UNTRUSTED_PROXY : { client: this.peer(peerAddress), via: 'connection' };
   }
 
   /** The client at the other end of a connection. */

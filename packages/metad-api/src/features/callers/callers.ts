@@ -4,7 +4,7 @@ import { inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { createForwardCheck, readAddress } from '../../core/http/ip-address.ts';
 import { NOT_FOUND, type Problem } from '../../core/http/problem.ts';
 import type { MetadSettings } from '../../core/settings.ts';
-import { AddressCallers, type Caller } from '../../core/view/caller.ts';
+import { AddressCallers, type Caller, isForwarded, refusedProxy } from '../../core/view/caller.ts';
 import { readOwner } from '../../core/view/owners.ts';
 import type { Feed } from '../../core/view/record-cache.ts';
 import { isProxyOf, type Networks } from '../networks/networks.ts';
@@ -16,7 +16,15 @@ import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
 const NETWORK_HEADER = 'x-metad-network';
 const FORWARDED_HEADER = 'x-forwarded-for';
 
-const UNSIGNED: Problem = { reason: 'forbidden', message: 'X-Instance-ID-Signature is not accepted' };
+const UNSIGNED: Problem = {
+  reason: 'forbidden',
+  message:
+    "X-Instance-ID-Signature is not accepted; the nodes need Neutron's secret in --neutron_secret_file",
+};
+
+const PROXY_AT_LISTENER = refusedProxy(
+  "a listener of --network_listen accepts no forwarded request; add the proxy to the network's proxies, and let it connect to --listen",
+);
 
 /** For a VM with the MAC address of another VM's enrolled host. It is not `NOT_FOUND` itself, so no long poll stays open. */
 const OTHER_VM: Problem = { ...NOT_FOUND };
@@ -26,7 +34,7 @@ interface CallerParts {
   readonly networks: Networks;
   readonly gateways: Gateways;
   readonly settings: MetadSettings;
-  readonly onUntrustedProxy?: ((peer: string) => void) | undefined;
+  readonly onUntrustedProxy?: (() => void) | undefined;
   readonly onUnidentified?: ((peer: string, reason: string) => void) | undefined;
 }
 
@@ -86,36 +94,36 @@ export class Callers extends AddressCallers {
    * - `X-Metad-Network` specifies a network other than the default. The peer must be one of its proxies.
    * - `X-Forwarded-For` specifies the client if the peer is a trusted proxy, or a proxy of the default network. A proxy of
    *   only other networks must specify its network.
-   * - Otherwise the client is the peer.
+   * - Otherwise the client is the peer, unless the request is forwarded.
    */
   override identify(request: Sender): Caller {
     if (request.gatewayKey !== undefined) return this.#identifyNic(request, request.gatewayKey);
     const { networks } = this.#parts;
-    // Until Neutron is set up on this node, its proxy is treated like any other proxy.
-    const expectsNeutron = this.#secrets.length > 0 || networks.neutron.size > 0;
-    if (expectsNeutron && request.header(INSTANCE_HEADER) !== undefined)
-      return this.#identifyInstance(request);
+    if (request.header(INSTANCE_HEADER) !== undefined) return this.#identifyInstance(request);
     const { peerAddress = '', network: listener } = request;
     // The addresses on a network's listener are the tenant's choice, so none of them is a proxy.
-    if (listener !== undefined) return { client: this.peer(peerAddress, listener), via: 'connection' };
+    if (listener !== undefined)
+      return isForwarded(request)
+        ? PROXY_AT_LISTENER
+        : { client: this.peer(peerAddress, listener), via: 'connection' };
     const assertedNetwork = request.header(NETWORK_HEADER) ?? DEFAULT_NETWORK;
     const forwardedFor = request.header(FORWARDED_HEADER);
     if (assertedNetwork !== DEFAULT_NETWORK)
       return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
-    const caller = this.identifyAddress(peerAddress, forwardedFor);
+    const caller = super.identify(request);
     if (forwardedFor === undefined || caller.via === 'forwarded') return caller;
     const namedAt = this.#parts.feed.version;
     if (networks.hasProxy(peerAddress) || this.#isProxyOf(assertedNetwork, peerAddress))
       return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
-    return { client: caller.client, via: 'connection', namedBy: 'networks', namedAt };
+    return { ...caller, namedBy: 'networks', namedAt };
   }
 
   /** Tells the log about a proxy that may be set up wrongly. Call it once for each request. */
-  logProxyProblems(request: Sender, { client, via, fault }: Caller): void {
-    const { settings, onUnidentified, onUntrustedProxy } = this.#parts;
-    if (fault !== undefined) onUnidentified?.(this.peer(request.peerAddress, request.network) ?? '', fault);
-    if (!settings.xff || via !== 'connection' || client === null || request.network !== undefined) return;
-    if (request.header(FORWARDED_HEADER) !== undefined) onUntrustedProxy?.(client);
+  logProxyProblems(request: Sender, { via, fault }: Caller): void {
+    const { onUnidentified, onUntrustedProxy } = this.#parts;
+    if (fault === undefined) return;
+    onUnidentified?.(this.peer(request.peerAddress, request.network) ?? '', fault);
+    if (via === 'connection') onUntrustedProxy?.();
   }
 
   override isProxy(peerAddress: string): boolean {

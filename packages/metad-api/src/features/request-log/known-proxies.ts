@@ -50,11 +50,8 @@ export class KnownProxies {
    * Otherwise null.
    */
   findAssertedClient(request: Sender, { client, via }: Caller): AssertedClient | null {
-    // A proxy of the default network that is no longer accepted looks like a direct client, with `via: 'connection'`.
-    // So such a request is checked too, although it has a client.
-    if (this.#pairs === 0 || request.network !== undefined || (client !== null && via !== 'connection'))
+    if (this.#pairs === 0 || request.network !== undefined || client !== null || via === 'gateway')
       return null;
-    if (via === 'gateway') return null;
     const cause = via === 'neutron' ? via : 'proxy';
     const networks = this.#networks[cause].get(request.peerAddress ?? '');
     if (networks === undefined) return null;

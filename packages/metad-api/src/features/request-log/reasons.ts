@@ -41,11 +41,9 @@ export function isBootFile(path: string): boolean {
 }
 
 /** Returns the reason for a 404 to an address without a host, a mapping, rules or a range. */
-export function explainUnknownClient(request: Sender, { via }: Caller): string {
-  if (via === 'gateway') return 'no host has this MAC address';
-  const ignoresForwardedFor = via === 'connection' && request.header('x-forwarded-for') !== undefined;
-  return ignoresForwardedFor
-    ? 'no host has this address, and its X-Forwarded-For is ignored because it is not a trusted proxy'
+export function explainUnknownClient({ via }: Caller): string {
+  return via === 'gateway'
+    ? 'no host has this MAC address'
     : 'no host has this address, and no range contains it';
 }
 

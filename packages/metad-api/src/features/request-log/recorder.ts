@@ -274,14 +274,14 @@ export class Recorder implements RequestRecorder {
     if (client === null) return 'X-Forwarded-For has no valid address';
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
       return 'this method or path is not available to this client';
-    if (record?.category.type === 'nobody') return explainUnknownClient(request, caller);
+    if (record?.category.type === 'nobody') return explainUnknownClient(caller);
     const { feed, entitlements } = this.#parts;
     const changesKnownTo = feed.publishedVersion;
     const entitlement = feed.read((view, version) =>
       entitlementAt(entitlements, client, { view, version, changesKnownTo }),
     );
     const isUnknownClient = record === null && entitlement.access === null && entitlement.boot === undefined;
-    return isUnknownClient ? explainUnknownClient(request, caller) : explainMissing(entitlement, path);
+    return isUnknownClient ? explainUnknownClient(caller) : explainMissing(entitlement, path);
   }
 
   #logAccess(

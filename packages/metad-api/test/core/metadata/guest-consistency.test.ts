@@ -90,7 +90,9 @@ describe('a version that the node lacks', () => {
   test('ends a long poll whose other version is current', async () => {
     const node = await LaggingNode.open();
     const target = `/self/node/name?wait=true&prev_version=${node.replica.version()}`;
-    expect(await shown(await node.after(5000, target, { headers: { 'x-metad-version': '50' } }))).toBe('200 old');
+    expect(await shown(await node.after(5000, target, { headers: { 'x-metad-version': '50' } }))).toBe(
+      '200 old',
+    );
   });
 
   test.each(STREAMS)('starts a stream anew if the cluster lacks it too: %s %o', async (query, headers) => {

@@ -25,6 +25,11 @@ test('tenants with one address are told apart by their instance ids', async () =
   expect([await node.secret(viaNeutron('r')), await node.secret(viaNeutron('b'))]).toEqual(['red', 'blue']);
 });
 
+test('a signed request needs no trusted proxy', async () => {
+  const node = await openNode();
+  expect(await node.secret({ ...viaNeutron('r'), client: '198.51.100.1' })).toBe('red');
+});
+
 test('X-Forwarded-For chooses only among the addresses of the host in Neutron networks', async () => {
   const node = await openNode();
   await node.write('PATCH', '/v1/hosts/red', { addresses: ['10.0.0.1', '10.0.0.5@red', '10.0.0.6@red'] });
@@ -53,10 +58,14 @@ test('a request that is not accepted never falls back to its address', async () 
     expect([sent, await node.secret(sent)]).toEqual([sent, status]);
 });
 
-test('a node without the secret ignores the headers only until a network uses Neutron', async () => {
+test('a node without the secret refuses an instance id, also from a trusted proxy', async () => {
   const node = new TenantNode(TRUSTING);
   await node.register('plain', ADDRESS);
-  expect(await node.secret(viaNeutron('r'))).toBe('plain');
+  const refused = await node.metadata(SECRET_PATH, viaNeutron('r'));
+  expect([refused.status, await refused.text()]).toEqual([
+    403,
+    expect.stringContaining('--neutron_secret_file'),
+  ]);
   await node.write('PUT', '/v1/networks/red', { neutron: true });
   expect(await node.secret(viaNeutron('r', {}, ''))).toBe(403);
   expect(() => node.apps.setNeutronSecrets([''])).toThrow(RangeError);

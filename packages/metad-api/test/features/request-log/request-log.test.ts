@@ -176,7 +176,7 @@ test('tells tenants apart, and lists a request that names nobody under its proxy
     node.clock.advance(1000);
   }
   expect((await node.requests('unknown=true')).requests).toMatchObject([
-    { address: '10.0.0.9', reason: expect.stringContaining('not a trusted proxy') },
+    { address: '10.0.0.9', identified: false, reason: expect.stringContaining('--trusted_proxies') },
     { address: '192.0.2.1', identified: false, reason: 'the instance i-1 is not registered' },
     {
       address: WEB,

@@ -18,7 +18,7 @@ export class ClientMistakes {
     this.#limit = new LogLimit(logger);
   }
 
-  /** Logs a request that is refused because the network or the instance id that it specifies is not accepted. */
+  /** Logs a request that is refused because its proxy, or the network or instance id that it specifies, is not accepted. */
   noteUnidentified(address: string, reason: string): void {
     if (this.#limit.allows('unidentified client'))
       this.#logger.warn({ address }, `cannot identify the client of a request from ${address}: ${reason}`);
@@ -46,16 +46,6 @@ export class ClientMistakes {
     this.#logger.warn(
       { address },
       `ignored the parameter ${printable(parameter)} from ${address ?? 'an unknown client'}, so its long polls return every second; the client must pass the X-Metad-Version of the previous response as prev_version`,
-    );
-  }
-
-  /** Logs an ignored X-Forwarded-For. Behind a proxy that is not trusted, every client gets the proxy's metadata. */
-  noteUntrustedProxy(address: string): void {
-    if (!this.#limit.allows('ignored X-Forwarded-For')) return;
-    // Any client can send the header, so the advice has a condition.
-    this.#logger.warn(
-      { address },
-      `ignored X-Forwarded-For from ${address}, which is not a trusted proxy; if it is your proxy, add it to --trusted_proxies`,
     );
   }
 }

@@ -84,7 +84,7 @@ export class RequestMetrics extends MetricRegistry {
 export class HttpMetrics extends RequestMetrics {
   readonly ignoredForwards = this.counter(
     'metad_forwarded_for_ignored_total',
-    'Requests whose X-Forwarded-For was ignored although --xff is set, because the sender is not in --trusted_proxies.',
+    'Forwarded requests that were refused with 403, because the sender is not a trusted proxy.',
   );
   readonly ignoredWaits = this.counter(
     'metad_wait_ignored_total',

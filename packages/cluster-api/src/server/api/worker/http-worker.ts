@@ -413,10 +413,7 @@ function createApps(
       metrics.observe(request);
       logger.debug(request, 'request');
     },
-    onUntrustedProxy: (peer) => {
-      metrics.ignoredForwards.inc();
-      mistakes.noteUntrustedProxy(peer);
-    },
+    onUntrustedProxy: () => metrics.ignoredForwards.inc(),
     onIgnoredWait: (client, value) => {
       metrics.ignoredWaits.inc();
       mistakes.noteIgnoredWait(client, value);

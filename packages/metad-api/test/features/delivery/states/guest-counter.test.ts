@@ -77,7 +77,7 @@ describe('a network is locked out', () => {
     const way: Way = (host) => viaProxy(network, `10.0.0.${host}`);
     const node = await Fleet.served(way, network);
     await node.write('PUT', `/v1/networks/${network}`, {});
-    expect(await node.askAll(way)).toEqual([404]);
+    expect(await node.askAll(way)).toEqual([network === 'default' ? 403 : 404]);
     expect(await node.summary()).toBe(`${network}!: 0 served, 5 proxy`);
     await node.write('PUT', `/v1/networks/${network}`, { proxies: [PROXY] });
     await node.askAll(way);
