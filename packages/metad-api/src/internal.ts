@@ -77,7 +77,7 @@ export type {
   RequestVariables,
   Result,
 } from './core/routing/context.ts';
-export { createGuard, withdrawalBetween } from './core/routing/guard.ts';
+export { createGuard, type GuardOptions, withdrawalBetween } from './core/routing/guard.ts';
 export { checkDocument } from './core/routing/invalid.ts';
 export { parseJson } from './core/routing/json-body.ts';
 export { FEW_VALUES } from './core/routing/json-shape.ts';

@@ -52,6 +52,7 @@ test('check health warns of a port without a token until a credential closes it'
   const flags = ['--token_file', tokenFile, ...cluster.endpoints(3)];
   const check = () => checkWhenHealthy(...flags);
   expect(await check()).toMatch(/^WARNING +security: node 3: the cluster port .* has no token/m);
+  expect((await cluster.post(3, '/write', { Put: { key: 'a', value: 'b' } })).status).toBe(401);
   await metadctlOk('token', 'create', 'reader', '--scope', 'read', ...flags);
   expect(await check()).not.toContain('WARNING');
   await cluster.kill9(3);

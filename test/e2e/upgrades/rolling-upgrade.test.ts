@@ -341,6 +341,29 @@ test(
   },
 );
 
+test.for(['--manage_token', '--cluster_token'])(
+  'a cluster with only %s is healthy after each node is upgraded',
+  ROLLING,
+  async (flag) => {
+    const token = '0f8fad5bd9cb469fa16570867728950e';
+    for (const id of [1, 2, 3]) {
+      await cluster.add(id, flag, token);
+      cluster.install(id, buildPreviousRelease().metad);
+    }
+    await cluster.form(3);
+    cluster.useToken(token);
+    for (const id of cluster.ids) {
+      await replace(id, METAD);
+      await waitUntil(() => cluster.write(id, 'upgraded', `${id}`).then(() => true), 'a write');
+      for (const asked of cluster.ids) {
+        const { cluster: nodes } = cluster.client([asked], { token });
+        await waitUntil(async () => (await nodes.members()).others.length === 2, 'the status of all members');
+      }
+    }
+    expect((await send({ port: cluster.node(1).ports.cluster, path: '/read-all' })).status).toBe(401);
+  },
+);
+
 test(
   "a credential's retry is applied once, at nodes of both releases and after the upgrade",
   ROLLING,

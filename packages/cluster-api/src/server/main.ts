@@ -10,6 +10,7 @@ import { ListenError } from './api/ports/server-port.ts';
 import { readFlags } from './config/flags.ts';
 import { configFileOf, loadConfig } from './config/load-config.ts';
 import type { NodeConfig } from './config/node-config.ts';
+import { SECRET_NAMES } from './config/settings.ts';
 import { warnOfExpiryDaily } from './config/tls.ts';
 import { verifyStart } from './config/verify-start.ts';
 import { Daemon } from './daemon/daemon.ts';
@@ -33,6 +34,9 @@ const EXPECTED_ERRORS = [StoreError, IdentityError, ListenError, PidFileError, Q
 
 /** The `metad` command: runs a node until SIGTERM, SIGINT or a fault. */
 async function main(args: readonly string[]): Promise<void> {
+  const { given } = readFlags(args);
+  // The title replaces the arguments in the list of processes, which every user can read.
+  if (SECRET_NAMES.some((name) => given.has(name))) process.title = 'metad';
   const outcome = await verifyStart(loadConfig(args, process.env));
   if (outcome.type === 'exit') {
     (outcome.code === 0 ? process.stdout : process.stderr).write(outcome.output);

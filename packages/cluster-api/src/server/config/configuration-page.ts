@@ -12,7 +12,8 @@ a key in a configuration file:
 | YAML file, given with \`--config\` | \`listen_manage: 127.0.0.1:9611\` |
 
 Flags override environment variables, and environment variables override the file. An unknown flag or an unknown key in
-the file prevents the node from starting. An unknown \`METAD_\` variable only causes a warning in the log.
+the file prevents the node from starting. So does a \`METAD_\` variable that looks like a misspelled setting. Other
+unknown variables only cause a warning in the log.
 
 In flag names, you can use hyphens instead of underscores. A path may start with \`~/\` for the home directory. Write
 sizes as \`64MiB\` or \`2GB\`, and durations as \`100ms\`, \`1.5s\` or \`1m30s\`. A duration without a unit is in milliseconds.

@@ -149,7 +149,7 @@ function overlaps(one: ListenAddress, other: ListenAddress): boolean {
   return one.host === other.host || isWildcard(one) || isWildcard(other);
 }
 
-function checkProxies({ settings, withOrigin, fail, warn }: SettingsCheck): void {
+function checkProxies({ settings, withOrigin, fail }: SettingsCheck): void {
   const { trusted_proxies: proxies, xff } = settings;
   if (proxies !== null && !xff) {
     fail(
@@ -159,8 +159,8 @@ function checkProxies({ settings, withOrigin, fail, warn }: SettingsCheck): void
   }
   const catchAllRange = proxies?.find((range) => range.endsWith('/0'));
   if (catchAllRange !== undefined) {
-    warn(
-      `${withOrigin('trusted_proxies')}: ${catchAllRange} trusts every address, so no client behind a proxy can be identified; ` +
+    fail(
+      `${withOrigin('trusted_proxies')}: ${catchAllRange} trusts every address, so guests could forge X-Forwarded-For; ` +
         'list only the proxies',
     );
   }

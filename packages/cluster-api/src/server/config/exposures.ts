@@ -13,7 +13,7 @@ export type GuardedPort = (typeof GUARDED_PORTS)[number];
 
 type PortSettings = Pick<
   NodeConfig,
-  'listenCluster' | 'listenManage' | 'clusterTokens' | 'manageTokens' | 'tls'
+  'listenCluster' | 'listenManage' | 'clusterTokens' | 'manageTokens' | 'tls' | 'insecure'
 >;
 
 interface ExposureOptions {
@@ -52,10 +52,20 @@ const CLOSED_TO_MEMBERS: Exposure = {
 const LISTEN = { cluster: 'listenCluster', manage: 'listenManage' } as const;
 const CERTIFICATE_SETTINGS = { cluster: 'tls_cert, tls_key and tls_ca', manage: 'tls_cert and tls_key' };
 
+/** Whether the cluster port refuses unencrypted requests from other machines, because it has no certificate. */
+export function servesOnlyLocalClients({
+  listenCluster,
+  insecure,
+  tls,
+}: Pick<NodeConfig, 'listenCluster' | 'insecure' | 'tls'>): boolean {
+  return !insecure && tls.ports.cluster.certificate === null && !isLoopback(listenCluster);
+}
+
 function findPlainHttp(config: PortSettings, port: GuardedPort): Exposure | null {
   const address = config[LISTEN[port]];
   const { mode, certificate } = config.tls.ports[port];
   if (isLoopback(address) || mode === 'only') return null;
+  if (port === 'cluster' && servesOnlyLocalClients(config)) return null;
   const only = `tls_${port} to "only"`;
   return {
     fault:
@@ -65,20 +75,19 @@ function findPlainHttp(config: PortSettings, port: GuardedPort): Exposure | null
   };
 }
 
-/**
- * Reports a port without a token. Both ports allow everything, so a token on only one of them protects little, even on
- * loopback.
- */
+/** Reports a port without a token. On loopback, it does so only if the other port has a token. */
 function findMissingToken(config: PortSettings, port: GuardedPort): Exposure | null {
   if (config[`${port}Tokens`].length > 0) return null;
   const address = config[LISTEN[port]];
   const hasOtherToken = config.clusterTokens.length + config.manageTokens.length > 0;
   if (isLoopback(address) && !hasOtherToken) return null;
   const who = isLoopback(address) ? 'every user of this machine' : 'anybody who can reach the port';
+  const risk =
+    port === 'cluster' && hasOtherToken
+      ? `its clients need the manage token, but ${who} can read the status and pose as a member`
+      : `unless the cluster has a credential from metadctl token create, ${who} can change data and membership`;
   return {
-    fault:
-      `the ${port} port (${formatAddress(address)}) has no token: unless the cluster has a credential from metadctl token create, ` +
-      `${who} can change data and membership`,
+    fault: `the ${port} port (${formatAddress(address)}) has no token: ${risk}`,
     remedy: `set ${port}_token_file`,
   };
 }

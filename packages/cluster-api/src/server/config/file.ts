@@ -3,7 +3,7 @@ import { FileError } from '../../common/files/file-error.ts';
 import { readUserText } from '../../common/files/user-file.ts';
 import type { RawValue } from '../../common/values/values.ts';
 import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original-metad.ts';
-import { findFileModeWarning } from './secrets.ts';
+import { checkFileMode } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';
 import { didYouMean, type GivenValue, type SettingsSource, settingNamed } from './source.ts';
 
@@ -31,8 +31,10 @@ export function readConfigFile(file: string, origin: string): SettingsSource {
     };
   }
   const source = parseConfigFile(file, text);
-  const modeWarning = SECRET_NAMES.some((name) => source.given.has(name)) ? findFileModeWarning(file) : null;
-  return modeWarning === null ? source : { ...source, warnings: [`${origin}: ${modeWarning}`] };
+  const [errors, warnings] = [[...source.errors], [...source.warnings]];
+  if (SECRET_NAMES.some((name) => source.given.has(name)))
+    checkFileMode({ fail: (text) => errors.push(text), warn: (text) => warnings.push(text) }, origin, file);
+  return { ...source, errors, warnings };
 }
 
 /** Parses the text of a configuration file. `file` is its name, for messages. */

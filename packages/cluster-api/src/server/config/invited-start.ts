@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { reasonOf } from '../../common/process/reason.ts';
 import { type Invitation, MAX_INVITATION_BYTES, parseInvitation } from '../invitations/invitation-text.ts';
 import type { Start } from './node-config.ts';
-import { findFileModeWarning } from './secrets.ts';
+import { checkFileMode } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
 // An invited learner is an untrusted read replica that joins by an invitation: a secret string that the operator saves
@@ -63,8 +63,7 @@ export function chooseInvitedStart(check: SettingsCheck): Start | null {
   if (typeof invitationOrError === 'string')
     (hasKey ? warn : fail)(`${withOrigin('invitation_file')}: ${invitationOrError}`);
   const invitation = typeof invitationOrError === 'string' ? null : invitationOrError;
-  const modeWarning = invitation && findFileModeWarning(file ?? '');
-  if (modeWarning) warn(`${withOrigin('invitation_file')}: ${modeWarning}`);
+  if (invitation) checkFileMode(check, withOrigin('invitation_file'), file ?? '');
   return {
     type: 'invited',
     invitation,

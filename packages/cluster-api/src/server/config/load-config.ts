@@ -3,7 +3,7 @@ import { PACKAGE_VERSION } from '../../common/process/program.ts';
 import { checkTogether, type TrustSettings } from './derive-config.ts';
 import { readConfigFile } from './file.ts';
 import { type Flags, helpText, readFlags } from './flags.ts';
-import { describeLiteralPaths, describeMissingUnits } from './likely-mistakes.ts';
+import { findLikelyMistakes } from './likely-mistakes.ts';
 import type { NodeConfig } from './node-config.ts';
 import { checkOriginal } from './original-metad.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
@@ -46,14 +46,14 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   const sources = [flags, readEnvironment(env), ...fileSource(flags, env)];
   const given = firstOfEach(sources);
   const invitationErrors = removeInvitations(given);
-  const reports = [...sources, checkOriginal(given)];
-  const errors = [...invitationErrors, ...reports.flatMap((report) => report.errors)];
-  const warnings = [
-    ...reports.flatMap((report) => report.warnings),
-    ...describeMissingUnits(given),
-    ...describeLiteralPaths(given),
-  ];
   const parsed = SETTINGS.safeParse(rawSettings(given));
+  const reports = [
+    ...sources,
+    checkOriginal(given, parsed.data?.network_listen ?? []),
+    findLikelyMistakes(given),
+  ];
+  const errors = [...invitationErrors, ...reports.flatMap((report) => report.errors)];
+  const warnings = reports.flatMap((report) => report.warnings);
   const issues = parsed.error?.issues ?? [];
   errors.push(...issues.map(({ path, message }) => describeInvalidValue(String(path[0]), given, message)));
   // Go on with the default in place of each invalid setting. A reload needs the tokens and authorities even if other
@@ -117,10 +117,7 @@ function describeInvalidValue(name: string, given: ReadonlyMap<string, GivenValu
   return `${name} (${origin}): ${message}${isSecret ? '' : `, not ${JSON.stringify(value)}`}`;
 }
 
-/**
- * Returns the exit for an invalid configuration. Its output includes the warnings, because a setting may be missing
- * only because its variable is misspelled.
- */
+/** Returns the exit for an invalid configuration. Its output includes the warnings, which may explain an error. */
 export function refusal(
   errors: readonly string[],
   warnings: readonly string[],
@@ -139,12 +136,14 @@ const SERVICE_LINK =
   /^METAD_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT(?:_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)?)$/;
 
 /**
- * Reads the METAD_ variables. Ignores empty ones. An unknown variable is only a warning: a container image may use the
- * prefix for its own variables.
+ * Reads the METAD_ variables. Ignores empty ones. An unknown variable is only a warning, because a container image may
+ * use the prefix for its own variables. However, a misspelled setting is an error: the node would run without its token,
+ * or keep its data in the wrong place.
  */
 export function readEnvironment(env: NodeJS.ProcessEnv): SettingsSource {
   const names = new Map(SETTING_NAMES.map((name) => [variableOf(name), name]));
   const given = new Map<string, GivenValue>();
+  const errors: string[] = [];
   const warnings: string[] = [];
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith(PREFIX) || variable === variableOf(CONFIG_FLAG) || value === undefined) continue;
@@ -152,9 +151,13 @@ export function readEnvironment(env: NodeJS.ProcessEnv): SettingsSource {
     if (name !== undefined) {
       if (value !== '') given.set(name, { value, origin: variable });
     } else if (!SERVICE_LINK.test(variable)) {
-      const suggestion = didYouMean(variable.slice(PREFIX.length), SETTING_NAMES, variableOf);
-      warnings.push(`${variable}: unknown environment variable${suggestion}`);
+      const suggestion = didYouMean(
+        variable.slice(PREFIX.length),
+        [...SETTING_NAMES, CONFIG_FLAG],
+        variableOf,
+      );
+      (suggestion === '' ? warnings : errors).push(`${variable}: unknown environment variable${suggestion}`);
     }
   }
-  return { given, errors: [], warnings };
+  return { given, errors, warnings };
 }

@@ -1,3 +1,4 @@
+import type { NetworkListener } from '../../common/values/address.ts';
 import type { GivenValue } from './source.ts';
 
 // This service replaces an older Go program, "the original Metad", which kept its data in etcd. The command lines and
@@ -36,9 +37,13 @@ const IMPORT_FLAGS = {
 
 /**
  * Checks the settings of the original Metad. A setting that points at etcd is an error, because the node would serve an
- * empty tree. The other settings are ignored with a warning.
+ * empty tree. So is a group without a listener, whose guests would get the mappings of the default network. The other
+ * settings are ignored with a warning.
  */
-export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
+export function checkOriginal(
+  given: ReadonlyMap<string, GivenValue>,
+  listeners: readonly NetworkListener[],
+): {
   errors: string[];
   warnings: string[];
 } {
@@ -64,8 +69,14 @@ export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
   const ignored = ORIGINAL_NAMES.filter(
     (name) => name !== 'backend' && !['', 'false'].includes(textOf(name)),
   );
+  const group = textOf('group');
+  const hasListener = ['', 'default'].includes(group) || listeners.some(({ network }) => network === group);
+  const groupError =
+    `${withOrigin('group')}: this metad has networks instead of groups, and the port in the setting listen serves the default network. ` +
+    `If you imported the group as the network ${group}, serve it with --network_listen ${group}=HOST:PORT. ` +
+    'If you imported it into the default network, or a proxy serves its network, remove the setting group';
   return {
-    errors: [],
+    errors: hasListener ? [] : [groupError],
     warnings: ignored.map(
       (name) => `${withOrigin(name)}: this setting of the original, etcd-based Metad has no effect`,
     ),

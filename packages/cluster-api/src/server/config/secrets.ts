@@ -1,14 +1,34 @@
-import { readFileSync, type Stats, statSync } from 'node:fs';
+import { readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { withoutTokens } from '../../common/process/hidden-secrets.ts';
 import { reasonOf } from '../../common/process/reason.ts';
+import { isLoopback } from '../../common/values/address.ts';
 import { isToken, TOKEN_FORM } from '../../common/values/values.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
-/** Returns a warning when other users can read a file with a secret, else null. */
-export function findFileModeWarning(file: string): string | null {
+/**
+ * Checks the mode of a file with a secret. It is an error if every user can read the file, and a warning if the file
+ * depends on its group or its directory to keep other users out. `origin` is the setting that names the file.
+ */
+export function checkFileMode(
+  { fail, warn }: Pick<SettingsCheck, 'fail' | 'warn'>,
+  origin: string,
+  file: string,
+): void {
   const stats = statsOf(file);
   const mode = stats && !isSharedByGroup(stats) ? modeIfNotPrivate(stats) : null;
-  return mode && `${file} has mode ${mode}, so other users can read the secret in it; run chmod 600 ${file}`;
+  if (!stats || !mode) return;
+  const isPublic =
+    stats.isFile() && (stats.mode & OTHERS_READ) !== 0 && isOpenToOthers(dirname(realpathSync(file)));
+  (isPublic ? fail : warn)(
+    `${origin}: ${file} has mode ${mode}, so other users can read the secret in it; run chmod 600 ${file}`,
+  );
+}
+
+/** Whether every user may enter this directory and all directories above it. */
+function isOpenToOthers(directory: string): boolean {
+  const parent = dirname(directory);
+  return (statSync(directory).mode & OTHERS_ENTER) !== 0 && (parent === directory || isOpenToOthers(parent));
 }
 
 /** Returns a warning when other users can read a data directory, else null. metad creates it for its owner only. */
@@ -24,6 +44,8 @@ export function findDirectoryModeWarning(directory: string): string | null {
 const GROUP_AND_OTHERS = 0o077;
 
 const GROUP_READ = 0o040;
+const OTHERS_READ = 0o004;
+const OTHERS_ENTER = 0o001;
 
 /**
  * Whether the file belongs to another user, and its only other permission is read access for a group that this process
@@ -57,15 +79,19 @@ type TokenName = 'cluster_token' | 'manage_token' | 'neutron_secret';
 /** The settings that name a file with tokens. */
 export const TOKEN_FILES = ['cluster_token_file', 'manage_token_file', 'neutron_secret_file'] as const;
 
-/** A shorter token causes only a warning: an existing cluster may use one, and all its nodes need the same token. */
+/** A shorter token is an error if other machines can reach its port, and otherwise a warning. */
 const MIN_TOKEN_LENGTH = 16;
+const PORT_OF = {
+  cluster_token: 'listen_cluster',
+  manage_token: 'listen_manage',
+  neutron_secret: 'listen',
+} as const;
 
 /**
- * Returns the tokens from the setting or from its file; see {@link readTokenFile}. Warns about tokens that are not
- * safe.
+ * Returns the tokens from the setting or from its file; see {@link readTokenFile}. Reports tokens that are not safe.
  */
 export function readTokens(check: SettingsCheck, name: TokenName): readonly string[] {
-  const { settings, originOf, withOrigin, warn } = check;
+  const { settings, originOf, withOrigin, fail, warn } = check;
   const file = `${name}_file` as const;
   const isInFile = settings[file] !== null;
   const token = settings[name];
@@ -77,7 +103,7 @@ export function readTokens(check: SettingsCheck, name: TokenName): readonly stri
   }
   if (tokens.some(({ length }) => length < MIN_TOKEN_LENGTH)) {
     const given = withOrigin(isInFile ? file : name);
-    warn(
+    (settings.insecure || isLoopback(settings[PORT_OF[name]]) ? warn : fail)(
       `${given}: a token with fewer than ${MIN_TOKEN_LENGTH} characters can be guessed; ` +
         'create a new one with openssl rand -hex 32',
     );
@@ -98,8 +124,7 @@ function readGivenFile(
     fail(`${withOrigin(setting)}: ${tokens}`);
     return [];
   }
-  const modeWarning = findFileModeWarning(file);
-  if (modeWarning !== null) warn(`${withOrigin(setting)}: ${modeWarning}`);
+  checkFileMode({ fail, warn }, withOrigin(setting), file);
   return tokens;
 }
 

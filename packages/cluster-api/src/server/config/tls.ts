@@ -5,7 +5,7 @@ import { reasonOf } from '../../common/process/reason.ts';
 import { parseAddress } from '../../common/values/address.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 import { quoteName, RENEW_ADVICE } from '../certificates/refusal-causes.ts';
-import { findFileModeWarning } from './secrets.ts';
+import { checkFileMode } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
 export const PORT_NAMES = ['metadata', 'manage', 'cluster'] as const;
@@ -139,7 +139,7 @@ function readCertificate(
   [certName, keyName]: readonly [FileSetting, FileSetting],
   ca: string | null,
 ): Certificate | null {
-  const { settings, withOrigin, fail, warn } = check;
+  const { settings, withOrigin, fail } = check;
   const certFile = settings[certName];
   const keyFile = settings[keyName];
   if (certFile === null && keyFile === null) return null;
@@ -164,8 +164,7 @@ function readCertificate(
     const problem = findTlsProblem({ cert: cert.pem, key: key.pem });
     if (problem !== null) fail(`${withOrigin(certName)}: TLS can't use ${certFile}: ${problem}`);
   }
-  const modeWarning = findFileModeWarning(keyFile);
-  if (modeWarning !== null) warn(`${withOrigin(keyName)}: ${modeWarning}`);
+  checkFileMode(check, withOrigin(keyName), keyFile);
   return { cert: cert.pem, key: key.pem, setting: withOrigin(certName), ...readExpiry(cert, ca) };
 }
 

@@ -15,10 +15,12 @@ test.each([
 });
 
 test('a reload replaces the Neutron secret despite other errors, and never removes it', async () => {
-  const running = loadConfig([], { METAD_NEUTRON_SECRET: 'old' });
+  const running = loadConfig([], { METAD_NEUTRON_SECRET: 'the-old-neutron-secret' });
   if (running.type !== 'config') throw new Error(running.output);
   const after = async (env: NodeJS.ProcessEnv) =>
     (await planReload(running.config, loadConfig([], env))).config.neutronSecrets;
-  expect(await after({ METAD_NEUTRON_SECRET: 'new', METAD_ID: 'x' })).toEqual(['new']);
-  expect(await after({})).toEqual(['old']);
+  expect(await after({ METAD_NEUTRON_SECRET: 'the-new-neutron-secret', METAD_ID: 'x' })).toEqual([
+    'the-new-neutron-secret',
+  ]);
+  expect(await after({})).toEqual(['the-old-neutron-secret']);
 });

@@ -227,20 +227,23 @@ describe('environment', () => {
     expect(config([], { METAD_ID: '', METAD_CONFIG: '' }).id).toBe(1);
   });
 
-  test('an unknown METAD_ variable is a warning with a suggestion', () => {
-    const env = { METAD_DATADIR: '/x', METAD_VERSION: '0.1.0', METAD_HOME: '/opt', PATH: '/bin' };
-    expect(warnings([], env)).toEqual([
+  test('an unknown METAD_ variable is a warning, unless it is a misspelled setting', () => {
+    expect(errors([], { METAD_DATADIR: '/x', METAD_CONFG: '/y' })).toEqual([
       'METAD_DATADIR: unknown environment variable; did you mean METAD_DATA_DIR?',
+      'METAD_CONFG: unknown environment variable; did you mean METAD_CONFIG?',
+    ]);
+    const env = { METAD_VERSION: '0.1.0', METAD_HOME: '/opt', PATH: '/bin' };
+    expect(warnings([], env)).toEqual([
       'METAD_VERSION: unknown environment variable',
       'METAD_HOME: unknown environment variable',
     ]);
   });
 
   test('errors include the warnings about variables, which may be the cause', () => {
-    const outcome = loadConfig(['--listen_manage', ':1'], { METAD_MANAGE_TOKN: 'x' });
+    const outcome = loadConfig(['--listen_manage', ':1'], { METAD_SECRET: 'x' });
     expect(outcome).toMatchObject({
       code: USAGE_EXIT_CODE,
-      output: expect.stringContaining('did you mean METAD_MANAGE_TOKEN?'),
+      output: expect.stringContaining('METAD_SECRET: unknown'),
     });
   });
 
@@ -318,6 +321,22 @@ describe('warnings', () => {
     expect(warns(0o440)).toBe(true);
   });
 
+  test('an error instead, if no private directory keeps other users from the file', () => {
+    const open = mkdtempSync('/tmp/metad-open-');
+    onTestFinished(() => rmSync(open, { recursive: true }));
+    chmodSync(open, 0o755);
+    const [token, settings] = [join(open, 'token'), join(open, 'metad.yaml')];
+    writeFileSync(token, long);
+    writeFileSync(settings, `manage_token: ${long}\n`);
+    const args = ['--cluster_token_file', token, '--config', settings];
+    for (const path of [token, settings]) chmodSync(path, 0o644);
+    expect(errors(args)).toEqual(
+      [settings, token].map((path) => expect.stringContaining(`chmod 600 ${path}`)),
+    );
+    for (const path of [token, settings]) chmodSync(path, 0o640);
+    expect(warnings(args)).toHaveLength(2);
+  });
+
   test('a data directory that other users can read', () => {
     const path = join(directory, 'open');
     mkdirSync(path);
@@ -328,9 +347,9 @@ describe('warnings', () => {
     expect(warnings(['--data_dir', join(path, 'missing')])).toEqual([]);
   });
 
-  test('trusted proxies that include every address', () => {
+  test('an error instead, for trusted proxies that include every address', () => {
     const everybody = ['--xff', '--trusted_proxies', '10.0.0.1,0.0.0.0/0'];
-    expect(warnings(everybody)).toEqual([expect.stringMatching(/0\.0\.0\.0\/0 trusts every address/)]);
+    expect(errors(everybody)).toEqual([expect.stringMatching(/0\.0\.0\.0\/0 trusts every address/)]);
   });
 });
 
@@ -618,10 +637,18 @@ describe('security', () => {
   test('a strong token is enough for the cluster port, as it also encrypts', () => {
     const reached = ['--listen_cluster', ':2', '--cluster_token'];
     expect(config([...reached, STRONG_TOKEN]).tls.ports.cluster.mode).toBe('links');
-    expect(errors([...reached, 'short'])).toEqual([expect.stringContaining('128 random bits')]);
+    expect(errors([...reached, 'a'.repeat(16)])).toEqual([expect.stringContaining('128 random bits')]);
     expect(errors([...reached, STRONG_TOKEN, '--tls_cluster', 'off'])).toEqual([
       expect.stringContaining('set tls_cluster'),
     ]);
+  });
+
+  test('a short token is an error if other machines can reach its port', async () => {
+    const manage = ['--listen_manage', ':1', '--manage_token', 'short', ...(await ownCertificate(1))];
+    for (const args of [manage, ['--neutron_secret', 'short']]) {
+      expect(errors(args)).toEqual([expect.stringContaining('can be guessed')]);
+      expect(warnings([...args, '--insecure'])).toContainEqual(expect.stringContaining('can be guessed'));
+    }
   });
 
   test('the manage port needs a certificate as well as a token', async () => {
@@ -686,7 +713,7 @@ describe('security', () => {
   ])('all tokens of a cluster port that others can reach must be random: %s', (text, isAccepted) => {
     const given = ['--listen_cluster', '10.0.0.1:1', '--cluster_token_file', file(text)];
     if (isAccepted) expect(config(given).clusterTokens).toHaveLength(2);
-    else expect(errors(given)[0]).toContain('a cluster_token of 128 random bits');
+    else expect(errors(given).at(-1)).toContain('a cluster_token of 128 random bits');
   });
 
   test('an empty, missing or invalid token file is an error that does not show the token', () => {
@@ -733,7 +760,7 @@ test('a time or a small size without a unit is accepted with a warning', () => {
 
 test('~ is the home folder, unless the node has used a folder of that name', () => {
   expect(config(['--config', file('data_dir: ~/metad-state')]).dataDir).toBe(join(homedir(), 'metad-state'));
-  expect(warnings(['--data_dir=$HOME/state'])).toEqual([
+  expect(errors(['--data_dir=$HOME/state'])).toEqual([
     expect.stringContaining('$HOME/state is not expanded'),
   ]);
   const before = process.cwd();
@@ -745,7 +772,9 @@ test('~ is the home folder, unless the node has used a folder of that name', () 
 });
 
 test('ports that bypass a token or TLS cause warnings', () => {
-  expect(warnings(['--listen_cluster', '192.0.2.1:21001'], { METAD_CLUSTER_TOKEN: STRONG_TOKEN })).toEqual([
+  const [reached, env] = [['--listen_cluster', '192.0.2.1:21001'], { METAD_CLUSTER_TOKEN: STRONG_TOKEN }];
+  expect(warnings(reached, env), 'the port refuses other machines').toHaveLength(1);
+  expect(warnings([...reached, '--insecure'], env)).toEqual([
     expect.stringMatching(/^the cluster port .* plain HTTP.*; set tls_cert/),
     expect.stringMatching(/^the manage port .* has no token.*; set manage_token_file$/),
   ]);

@@ -18,11 +18,18 @@ test('single dashes mean the same as two', () => {
 
 test('settings without a meaning here cause warnings', () => {
   const outcome = load(
-    '-backend local -nodes http://a:2379 --prefix /p -group g -basic_auth=false -password hush',
+    '-backend local -nodes http://a:2379 --prefix /p -group default -basic_auth=false -password hush',
   );
   const warnings = outcome.type === 'config' ? outcome.warnings : [];
   expect(warnings.map((text) => text.split(' ')[0])).toEqual(['nodes', 'prefix', 'group', 'password']);
   expect(warnings.join()).not.toContain('hush');
+});
+
+test('a group needs a listener for its network, or its guests would get the default network', () => {
+  const refusal = { code: 2, output: expect.stringContaining('--network_listen blue=HOST:PORT') };
+  expect(load('-group blue')).toMatchObject(refusal);
+  expect(load('-group blue --network_listen red=:81')).toMatchObject(refusal);
+  expect(load('-group blue --network_listen blue=:81')).toMatchObject({ type: 'config' });
 });
 
 test.each([
@@ -42,7 +49,7 @@ test('a file that points at etcd gives the import command, without the password'
     'backend: etcd\nnodes:\n- https://a:2379\nGroup: blue\nprefix:\npid_file: ""\nclient_ca_keys: ca.pem\nusername: u\npassword: hush\n';
   const { given, errors } = parseConfigFile('metad.yaml', text);
   expect(errors).toEqual([]);
-  expect(checkOriginal(given).errors.join().split('\n').at(-1)?.trim()).toBe(
+  expect(checkOriginal(given, []).errors.join().split('\n').at(-1)?.trim()).toBe(
     'metadctl import etcd https://a:2379 --source-ca ca.pem --group blue=default --source-user u --source-password-file FILE',
   );
 });

@@ -16,7 +16,7 @@ import { newSecret } from '../../../src/server/invitations/key-pair.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'metad-settings-'));
 const tokenFile = join(directory, 'token');
-writeFileSync(tokenFile, 'from-a-file\n');
+writeFileSync(tokenFile, 'a-token-from-a-file\n');
 const authority = await issueAuthority({ name: 'test', days: 1 });
 const own = await issueNode(authority, { id: nodeId(1), addresses: [], days: 1 });
 const certFile = join(directory, 'node.crt');
@@ -71,17 +71,20 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   manage_token: { words: ['--manage_token', 'secret'], metad: { manageTokens: ['secret'] } },
   manage_token_file: {
     words: ['--manage_token_file', tokenFile],
-    metad: { manageTokens: ['from-a-file'] },
+    metad: { manageTokens: ['a-token-from-a-file'] },
   },
   // Each listener takes a file, which may lower the default number of waits.
   network_listen: {
     words: ['--network_listen', 'red=127.0.0.1:8081', '--max_waiters', '7'],
     metad: { maxWaiters: 7 },
   },
-  neutron_secret: { words: ['--neutron_secret', 'secret'], metad: { neutronSecrets: ['secret'] } },
+  neutron_secret: {
+    words: ['--neutron_secret', 'sixteen-characters'],
+    metad: { neutronSecrets: ['sixteen-characters'] },
+  },
   neutron_secret_file: {
     words: ['--neutron_secret_file', tokenFile],
-    metad: { neutronSecrets: ['from-a-file'] },
+    metad: { neutronSecrets: ['a-token-from-a-file'] },
   },
   allowed_hosts: {
     words: ['--allowed_hosts', 'Metad.example.com,two'],

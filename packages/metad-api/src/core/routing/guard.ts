@@ -11,7 +11,7 @@ import {
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Problem } from '../http/problem.ts';
 
-type GuardedRequest = Pick<ApiRequest, 'header' | 'socket'>;
+type GuardedRequest = Pick<ApiRequest, 'header' | 'socket' | 'target'>;
 
 /** Finds out who sends a request to the manage or the cluster port. Returns a problem if the port refuses the sender. */
 export type Guard = (request: GuardedRequest) => Identity | Problem;

@@ -2,7 +2,6 @@ import type { RequestListener } from 'node:http';
 import type { AuditEntry, RequestReport } from '@metad/metad-api';
 import {
   addRoute,
-  createGuard,
   createPortApp,
   HEALTH,
   nodeListener,
@@ -22,6 +21,7 @@ import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import { stuckThreads } from '../../process/vitals.ts';
 import { clientNameOf } from '../../tls/server.ts';
+import { type AccessSettings, createClusterGuard, STATUS_PATH } from './cluster-guard.ts';
 import { compare } from './compare.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
@@ -32,9 +32,10 @@ import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
 import { clusterProblems } from './openraft-json.ts';
 import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
 
-export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>, NodeTaskDeps {
+export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'isProtected'>, NodeTaskDeps {
   readonly node: KvDeps['node'];
   readonly transfers: Transfers;
+  readonly currentConfig: () => AccessSettings;
   /** Whether a local read may miss writes. Default: it never does. */
   readonly isStale?: () => boolean;
   readonly addressOf: (node: number) => string | null;
@@ -71,19 +72,21 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     transfers: deps.transfers,
     isStale: () => deps.isStale?.() === true,
     problems: clusterProblems(deps.addressOf),
-    guard: createGuard({
-      port: 'cluster',
-      tokens: () => deps.clusterToken.accepted,
-      ...credentials,
-      findOutage: () => {
-        if (!deps.node.state.damage) return null;
-        const { reason = 'damaged' } = servingOf(deps.node.state);
-        const problem = unavailable(reason === 'damaged' ? DAMAGED : DAMAGED_IN_QUARANTINE);
-        return { ...problem, headers: { ...problem.headers, [SERVING_HEADER]: reason } };
+    guard: createClusterGuard(
+      {
+        tokens: () => deps.clusterToken.accepted,
+        ...credentials,
+        findOutage: () => {
+          if (!deps.node.state.damage) return null;
+          const { reason = 'damaged' } = servingOf(deps.node.state);
+          const problem = unavailable(reason === 'damaged' ? DAMAGED : DAMAGED_IN_QUARANTINE);
+          return { ...problem, headers: { ...problem.headers, [SERVING_HEADER]: reason } };
+        },
+        certificateOf: ({ socket }) => clientNameOf(socket),
+        isOwnName: deps.isOwnName,
       },
-      certificateOf: ({ socket }) => clientNameOf(socket),
-      isOwnName: deps.isOwnName,
-    }),
+      deps.currentConfig,
+    ),
   };
   const app = createPortApp(port);
   // This route also reports on the HTTP thread, whose own ports don't respond while it is stuck.
@@ -93,8 +96,10 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     return respond(c, health);
   });
   kvRoutes(app, deps);
-  joinRoute(app, { ...deps, hasCredentials: () => Boolean(deps.node.state.damage) || hasCredentials() });
-  statusRoute(app, '/metrics', run);
+  const isProtected = () =>
+    deps.currentConfig().manageTokens.length > 0 || Boolean(deps.node.state.damage) || hasCredentials();
+  joinRoute(app, { ...deps, isProtected });
+  statusRoute(app, STATUS_PATH, run);
   app.route('/', operatorRoutes(run));
   return { app, listener: withFastWrite(nodeListener(app), port, deps) };
 }

@@ -28,8 +28,8 @@ import { whileConnected } from './while-connected.ts';
 export interface JoinDeps {
   readonly router: CallExecutor;
   readonly clusterToken: ClusterToken;
-  /** Whether the state has any credential. If so, a port without a token is not open to everybody. */
-  readonly hasCredentials: () => boolean;
+  /** Whether a manage token or a credential exists. If so, a port without a token is not open to everybody. */
+  readonly isProtected: () => boolean;
 }
 
 const REQUEST_ID = 'x-metad-requestid';
@@ -42,7 +42,7 @@ const REQUEST_ID = 'x-metad-requestid';
  * Not tied: no type of the typed client checks these schemas (see client-types.ts), because only `JoinLoop` calls this
  * route.
  */
-export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }: JoinDeps): void {
+export function joinRoute(app: PortApp, { clusterToken, router, isProtected }: JoinDeps): void {
   // Refuses browsers, which send an Origin header with each POST. A joining node may use any host name for this node.
   const checkOrigin = createGuard({ port: 'cluster', tokens: () => [], isOwnName: () => true });
   const header = z.string().optional();
@@ -76,12 +76,12 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
         headers: { [CHALLENGE]: gate.challenge() },
       });
     }
-    // A joining node receives all data, so a cluster with credentials must not accept an unauthenticated join.
-    if (gate === null && hasCredentials())
+    // A joining node receives all data, so a protected cluster must not accept an unauthenticated join.
+    if (gate === null && isProtected())
       return respond(
         c,
         unauthorized(
-          `this cluster has API credentials, so a joining node must authenticate with a cluster token, but the node that received the request has none: ${TOKEN_ADVICE}`,
+          `this cluster has a manage token or API credentials, so a joining node must authenticate with a cluster token, but the node that received the request has none: ${TOKEN_ADVICE}`,
         ),
       );
     const sign: SignAnswer | null = gate === null ? (answer) => answer : gate.open(headers);

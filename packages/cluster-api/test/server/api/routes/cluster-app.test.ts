@@ -44,8 +44,8 @@ function execute(call: Call): Promise<CallOutcome> {
   return Promise.resolve({ type: 'done', logId, result, membership: EMPTY_MEMBERSHIP });
 }
 
-function app(clusterToken: string | null = null) {
-  const outcome = loadConfig([], {});
+function app(clusterToken: string | null = null, ...flags: string[]) {
+  const outcome = loadConfig(flags, {});
   if (outcome.type !== 'config') throw new Error(outcome.output);
   return createClusterApp({
     node: {
@@ -71,6 +71,7 @@ function app(clusterToken: string | null = null) {
     state,
     backups: { open: () => Promise.resolve(backup) },
     limits: { ...outcome.config.limits, maxBodyBytes: 4096, maxValueBytes: 64, maxPathDepth: 4 },
+    currentConfig: () => outcome.config,
     clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
     moved: {
       accept: (addresses) => [...addresses.keys()].find((node) => node > 3) ?? null,
@@ -389,6 +390,19 @@ describe('other requests', () => {
     ]);
     expect(errors).toHaveLength(1);
     state = StateDatabase.open(store.stateFile);
+  });
+
+  test('with only a manage token, every route needs that token, except the status and the health check', async () => {
+    const closed = app(null, '--manage_token', 'secret');
+    const open: string[] = [];
+    for (const { method, path } of closed.routes.filter(({ method }) => method !== 'ALL'))
+      if ((await closed.request(path, { method })).status !== 401) open.push(path);
+    expect([...new Set(open)].sort()).toEqual(['/health', '/metrics']);
+    const headers = { Authorization: 'Bearer secret' };
+    expect((await closed.request('/read-all', { headers })).status).toBe(200);
+    expect((await app('other', '--manage_token', 'secret').request('/read-all', { headers })).status).toBe(
+      401,
+    );
   });
 
   test('with a cluster token, only the health check is open', async () => {

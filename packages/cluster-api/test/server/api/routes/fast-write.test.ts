@@ -28,10 +28,14 @@ let store: Store;
 let state: StateDatabase;
 let port: number;
 
-function limits() {
+function config() {
   const loaded = loadConfig([], {});
   if (loaded.type !== 'config') throw new Error(loaded.output);
-  return { ...loaded.config.limits, maxBodyBytes: 4096, maxValueBytes: 64, maxPathDepth: 4 };
+  return loaded.config;
+}
+
+function limits() {
+  return { ...config().limits, maxBodyBytes: 4096, maxValueBytes: 64, maxPathDepth: 4 };
 }
 
 function done(result: WriteResult): CallOutcome {
@@ -60,6 +64,7 @@ beforeEach(async () => {
   errors = [];
   authors = [];
   servers = [];
+  const settings = config();
   const { listener } = createClusterApp({
     router: {
       execute: (call) => {
@@ -70,6 +75,7 @@ beforeEach(async () => {
     trace: new WriteTrace(),
     transfers: new Transfers({ maxReceivedBytes: 1_000_000 }),
     limits: limits(),
+    currentConfig: () => settings,
     clusterToken: new ClusterToken([]),
     moved: { accept: absent, isAt: absent },
     node: {

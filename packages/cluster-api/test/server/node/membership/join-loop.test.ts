@@ -43,7 +43,7 @@ function member(clusterToken: string | null) {
   joinRoute(app, {
     clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
     router: { execute },
-    hasCredentials: () => false,
+    isProtected: () => false,
   });
   const post = async (headers: Record<string, string>) => app.request('/join', { method: 'POST', headers });
   const challenge = async () => (await post({ [CHALLENGE]: ASK })).headers.get(CHALLENGE) ?? '';
