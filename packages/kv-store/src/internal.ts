@@ -38,6 +38,7 @@ export {
   readInvitationUses,
   readRejoinRecord,
 } from './apply/settings/rejoin-records.ts';
+export type { OwnerChanges } from './apply/tables/change.ts';
 export { decodeRules } from './apply/tables/rule-table.ts';
 export * from './commands/admin.ts';
 export { type ChangeKind, isUndo } from './commands/command.ts';
@@ -54,6 +55,7 @@ export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/comm
 export {
   COMPARISON_LEVEL,
   FIRST_FEATURE_LEVEL,
+  HANDOVER_LEVEL,
   HOSTS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LAST_FEATURE_LEVEL,

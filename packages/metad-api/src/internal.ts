@@ -67,7 +67,7 @@ export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
 export { createPortApp } from './core/middleware/port-app.ts';
 export { findServingProblem } from './core/read/freshness.ts';
 export { spacedBarriers } from './core/read/spaced-barriers.ts';
-export { clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';
+export { BARRIER_LEASE_MS, clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';
 export { addRoute } from './core/routing/add-route.ts';
 export type {
   PortApp,
@@ -96,6 +96,7 @@ export { NOT_SERVING, servingOf } from './core/serving.ts';
 // Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';
+export { findRange } from './core/view/ranges.ts';
 export { readMetaData } from './features/boot-files/files/meta-data.ts';
 export { bootWarningsByFile } from './features/boot-files/warnings.ts';
 export type { GatewayStream } from './features/gateways/requests/stream-exchange.ts';

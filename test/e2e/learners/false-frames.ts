@@ -116,6 +116,8 @@ export function callsOf(
       { type: 'propose', command: Buffer.from('no command') },
       { type: 'propose', command: Buffer.alloc(0) },
     ],
+    awaitApplied: [{ type: 'awaitApplied', index: logIndex(HUGE) }],
+    awaitAppliedByAll: [{ type: 'awaitAppliedByAll', index: logIndex(1) }],
     addLearner: [{ type: 'addLearner', node: nodeId(9), addr: '127.0.0.1:1' }],
     admitLearner: [
       { type: 'admitLearner', key, invitationKey: other.invitation, label: 'a@b', level: MAX_FEATURE_LEVEL },

@@ -23,6 +23,7 @@ import { HISTORY_ONLY, PriorValues, type Recording } from './history/prior-value
 import { ClientRows } from './hosts/client-rows.ts';
 import { HostEdits } from './hosts/host-edits.ts';
 import { HostPlan } from './hosts/host-plan.ts';
+import { findOwnerChanges, ownerChanges } from './hosts/owner-changes.ts';
 import { RecordEdits } from './hosts/record-edits.ts';
 import { isRegistration, planRegistration, type Registration } from './hosts/registration.ts';
 import { byTable } from './operations-by-table.ts';
@@ -31,7 +32,7 @@ import { backupSettingsAfter } from './settings/backup-records.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
 import { areGatewayFlags, SettingsTable } from './settings/settings-table.ts';
-import { type ChangedRows, changesOf, clientsOf, joinChanges } from './tables/change.ts';
+import { type ChangedRows, changesOf, clientsOf, joinChanges, type OwnerChanges } from './tables/change.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
 import { type Effect, type Position, timeOfWrite } from './tables/position.ts';
@@ -66,6 +67,7 @@ const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
 interface ContentChange extends ChangedRows {
   /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
   readonly hasOldVersions?: boolean;
+  readonly owners?: OwnerChanges | undefined;
 }
 
 /**
@@ -344,9 +346,9 @@ export class CommandApplier {
       this.#makeVersion(write, { time, before }, (recording) => {
         const changed = change(recording);
         if (hosts === null) return changed;
-        if (isRegistration(operations, this.#records))
-          return { ...changed, records: hosts.finishNew(recording) };
-        return this.#withRecords(changed, hosts, recording);
+        if (!isRegistration(operations, this.#records)) return this.#withRecords(changed, hosts, recording);
+        const records = hosts.finishNew(recording);
+        return { ...changed, records, owners: ownerChanges([], records.clients) };
       });
     const refused = (why: Obstacle | HostConflict): Effect => {
       const result =
@@ -384,7 +386,8 @@ export class CommandApplier {
         ? this.#clients.all()
         : [...new Set([...(mapping ? clientsOf(mapping) : []), ...(rules ?? [])])];
     hosts.follow(clients);
-    return { ...changed, records: hosts.finish(clients, recording) };
+    const owners = findOwnerChanges(hosts, clients, mapping);
+    return { ...changed, owners, records: hosts.finish(clients, recording) };
   }
 
   /** Runs `change` and records it as a new version, unless it changes nothing. */
@@ -408,6 +411,7 @@ export class CommandApplier {
     return {
       result: { type: 'applied', version: next, ...(prior.hasLostValues ? { isFinal: true } : {}) },
       changes,
+      owners: changed.owners,
       updates: {
         version: next,
         time,

@@ -95,6 +95,9 @@ export const VISIBLE_EQUALS_LEVEL = 9;
 /** `enrollHost` has no effect on a VM whose MAC address is registered for another tenant: see tenant-boundary.ts. */
 export const TENANT_BOUNDARY_LEVEL = 9;
 
+/** A node responds to the calls by which a write waits until all members know an address's new owner. */
+export const HANDOVER_LEVEL = 10;
+
 /** The level that a store without a cluster reaches at its first write. Its log is replayed too, so this is fixed. */
 export const STANDALONE_LEVEL = 10;
 

@@ -1,7 +1,7 @@
 import type { Entry } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { CommandApplier, type StateLimits } from '../apply/command-applier.ts';
-import type { AppliedBatch, Change } from '../apply/tables/change.ts';
+import type { AppliedBatch, Change, OwnerChanges } from '../apply/tables/change.ts';
 import {
   advance,
   type Effect,
@@ -87,6 +87,7 @@ export class BatchApplier {
 
   #applyRows(entries: readonly Entry[], stopsAtLarge: boolean): [Position, AppliedEntries] {
     const changes: Change[] = [];
+    const owners: OwnerChanges[] = [];
     const results: WriteResult[] = [];
     let position = this.#position;
     let rowsLeft = this.#limits.large.rows;
@@ -105,6 +106,7 @@ export class BatchApplier {
           ? this.#applyWithoutCommand(entry, position)
           : this.#commands.apply(command, position);
       changes.push(...effect.changes);
+      if (effect.owners !== undefined) owners.push(effect.owners);
       results.push(effect.result);
       position = advance(position, entry, effect.updates);
     }
@@ -113,7 +115,8 @@ export class BatchApplier {
       this.#saveProgress.run(...encodeProgress(position));
     else this.#savePosition.run(...encodePosition(position));
     const { applied } = position;
-    return [position, { batch: { applied, version: position.version, changes }, results }];
+    const batch = { applied, version: position.version, changes, ...(owners.length > 0 && { owners }) };
+    return [position, { batch, results }];
   }
 
   #applyWithoutCommand({ payload }: Entry, before: Position): Effect {

@@ -3,6 +3,12 @@ import type { HostConflict, Preview, PreviewOptions } from '@metad/kv-store/inte
 import type { Problem } from './http/problem.ts';
 
 /**
+ * How long after requesting a successful read barrier a node may serve guests that it knows only by their address. A
+ * write that gives an address to a new owner waits this long for an unresponsive node, so all nodes need the same value.
+ */
+export const BARRIER_LEASE_MS = 5000;
+
+/**
  * The replicated state, as this package needs it. `cluster-api` implements it with a channel to the consensus thread.
  * Tests implement it with a store in the same process.
  */
@@ -15,6 +21,8 @@ export interface Replica {
   preview?(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome>;
   /** Resolves when `state` includes everything that any node had committed before the call. */
   readBarrier(): Promise<BarrierOutcome>;
+  /** Whether `state` has every committed write even without a barrier, as on a sole voter. Default: false. */
+  hasAllWrites?(): boolean;
   /** A lower bound of the version that a read sees now. It may be ahead of the changes that subscribers have received. */
   version(): Version;
   /** Calls `listener` for each applied batch, in log order, until the returned function is called. */

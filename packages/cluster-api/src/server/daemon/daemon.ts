@@ -182,6 +182,7 @@ export class Daemon {
       node,
       stateFile: store.stateFile,
       cluster: () => this.#parts.self.current.cluster,
+      hasAppliedLog: () => store.state.applied.index >= store.log.lastLog.index,
       router,
       previews: this.#parts.previews,
       transport,

@@ -12,6 +12,7 @@ import { FeatureLevels } from '../node/calls/feature-levels.ts';
 import { LeaderCalls } from '../node/calls/leader-calls.ts';
 import { MovedMembers } from '../node/calls/moved-members.ts';
 import { Previews } from '../node/calls/previews.ts';
+import { Releases } from '../node/calls/releases.ts';
 import { StateQuota } from '../node/calls/state-quota.ts';
 import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
@@ -431,7 +432,11 @@ export class NodeParts {
 
   #createRouter(): CallRouter {
     const { limits, heartbeatIntervalMs } = this.#options.config;
+    const releases = new Releases(SYSTEM_RUNTIME, this.state);
+    releases.noteState(this.store.state);
+    this.node.onApplied((batch) => releases.noteBatch(batch));
     return new CallRouter({
+      handovers: { releases, currentLevel: () => this.store.state.featureLevel },
       runtime: SYSTEM_RUNTIME,
       node: this.node,
       leaderCalls: this.leaderCalls,

@@ -32,11 +32,20 @@ export interface ChangedLeaves {
   readonly appeared: number;
 }
 
+/**
+ * The clients whose owner one write changed. A client's owner is its host, or else its mapping and rules. `released`
+ * clients had another owner before, and `claimed` clients had none. `any`: a range changed, or there are too many names.
+ */
+export type OwnerChanges =
+  { readonly released: readonly string[]; readonly claimed: readonly string[] } | 'any';
+
 /** Everything that a batch of entries changed, in log order, for the readers on this node. */
 export interface AppliedBatch {
   readonly applied: LogId;
   readonly version: Version;
   readonly changes: readonly Change[];
+  /** Absent if no write changed an owner. */
+  readonly owners?: readonly OwnerChanges[];
   /** Set if a snapshot was installed: every StateDatabase must be reopened with this file. */
   readonly stateFile?: string;
 }

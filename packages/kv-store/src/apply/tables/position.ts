@@ -12,7 +12,7 @@ import {
   encodePayload,
   PAYLOAD_TYPE,
 } from '../../log/entry-codec.ts';
-import type { Change } from './change.ts';
+import type { Change, OwnerChanges } from './change.ts';
 
 /** The row of the table `state`: everything that advances with the entries, besides the rows that commands change. */
 export interface Position {
@@ -41,6 +41,7 @@ export interface Position {
 export interface Effect {
   readonly result: WriteResult;
   readonly changes: readonly Change[];
+  readonly owners?: OwnerChanges | undefined;
   /** New values for the position; the others stay the same. */
   readonly updates: Partial<Omit<Position, 'applied' | 'membership' | 'digest'>>;
 }

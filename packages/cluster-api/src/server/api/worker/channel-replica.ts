@@ -204,6 +204,10 @@ export class ChannelReplica implements Replica {
     return this.#appliedVersion.get();
   }
 
+  hasAllWrites(): boolean {
+    return this.#appliedVersion.hasAllWrites;
+  }
+
   /** Whether the state has changes that subscribers were not told of. */
   get isAheadOfBatches(): boolean {
     return this.version() > this.#batchVersion;

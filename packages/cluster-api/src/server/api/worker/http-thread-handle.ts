@@ -52,6 +52,8 @@ export interface ServedNode {
   readonly stateFile: string;
   /** The id of the cluster; null if it is not known yet. */
   readonly cluster: () => string | null;
+  /** Whether the state includes the last entry of the log. */
+  readonly hasAppliedLog: () => boolean;
   readonly router: CallRouter;
   readonly previews: Pick<Previews, 'run'>;
   readonly transport: Pick<TcpTransport, 'signToken' | 'queryPeer'>;
@@ -149,6 +151,8 @@ export class HttpThreadHandle {
     this.#channel.postMessage(serve);
     this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
     node.onApplied((batch) => this.#postBatch(batch));
+    // No entry is committed in the turn that writes it to the log, so this is revoked in time.
+    node.onTurn(() => this.#appliedVersion.setHasAllWrites(node.isSoleVoter && served.hasAppliedLog()));
     const postStatus = () => this.#outbox.post({ type: 'status', status: replicaStatus(served) });
     node.onMembership(postStatus);
     node.onState((state, last) => {

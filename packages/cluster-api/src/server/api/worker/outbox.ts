@@ -83,7 +83,8 @@ export class Outbox {
 
   #takeBatch(): PackedBatch | null {
     if (this.#lastBatch === null) return null;
-    const batch = { ...this.#lastBatch, changes: this.#changes };
+    const { owners: _, ...last } = this.#lastBatch;
+    const batch = { ...last, changes: this.#changes };
     this.#lastBatch = null;
     this.#changes = [];
     this.#changeCount = 0;

@@ -6,7 +6,7 @@ import { unreachable } from '@metad/raft-core';
  * new leaves, number of names, and the names. The names are the paths of a data change, with the new leaves first, or
  * the `hosts` of any other change. One object for each change would take five times as long to copy.
  */
-export interface PackedBatch extends Omit<AppliedBatch, 'changes'> {
+export interface PackedBatch extends Omit<AppliedBatch, 'changes' | 'owners'> {
   readonly changes: PackedChanges;
 }
 

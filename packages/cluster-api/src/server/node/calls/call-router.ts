@@ -8,6 +8,7 @@ import { DAMAGED, findOwnDelay, type NodeState, REMOVED } from '../consensus/nod
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { ABANDONED } from './change-order.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
+import { Handovers, type HandoversOptions } from './handovers.ts';
 import type { LargeWrites } from './large-writes.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 
@@ -15,6 +16,8 @@ export interface CallRouterOptions extends ForwarderOptions {
   readonly node: ForwarderOptions['node'] & Pick<Node, 'id' | 'isStopped' | 'state' | 'defersTimeouts'>;
   readonly leaderCalls: Pick<LeaderCalls, 'execute'> & { readonly largeWrites: Pick<LargeWrites, 'execute'> };
   readonly metrics: ConsensusMetrics;
+  /** Default: no write waits for other members. */
+  readonly handovers?: Pick<HandoversOptions, 'releases' | 'currentLevel'>;
   /** Maximum number of open calls, including those that wait for a leader. More are refused as `overloaded`. */
   readonly maxOpenCalls: number;
   /** Maximum size of their commands. A single command may be larger. */
@@ -37,11 +40,13 @@ export interface CallRouterOptions extends ForwarderOptions {
  * 3. `LeaderCalls` checks the state's size limit and the disks, waits until its backlog has capacity, adds the
  *    cluster's time, and proposes the command.
  * 4. `Proposals` settles the call when the entry is applied.
- * 5. The node that the client has called responds after it has applied the entry too.
+ * 5. The node that the client has called responds after it has applied the entry too. `Handovers` holds the
+ *    response if the write gives an address to a new owner.
  */
 export class CallRouter {
   readonly #options: CallRouterOptions;
   readonly #forwarder: Forwarder;
+  readonly #handovers: Handovers | undefined;
   #openCalls = 0;
   #openBytes = 0;
   #isClosed = false;
@@ -49,11 +54,14 @@ export class CallRouter {
   constructor(options: CallRouterOptions) {
     this.#options = options;
     this.#forwarder = new Forwarder(options);
+    this.#handovers =
+      options.handovers &&
+      new Handovers({ ...options, ...options.handovers, callLeader: (call) => this.#route(call) });
   }
 
   /** Number of calls without a response. */
   get openCalls(): number {
-    return this.#openCalls;
+    return this.#openCalls + (this.#handovers?.held ?? 0);
   }
 
   /** Refuses new calls. Calls in progress continue. */
@@ -63,8 +71,10 @@ export class CallRouter {
 
   /** `signal` says that the client of a membership change has left. The change then ends, unless it has begun. */
   execute(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
-    const isLarge = call.type === 'propose' && isLargeCommand(call.command);
-    return isLarge && !this.#isClosed ? this.#executeLarge(call) : this.#attempt(call, signal);
+    if (call.type !== 'propose') return this.#attempt(call, signal);
+    const isLarge = isLargeCommand(call.command) && !this.#isClosed;
+    const attempt = isLarge ? this.#executeLarge(call) : this.#attempt(call, signal);
+    return attempt.then((outcome) => this.#handovers?.hold(call.command, outcome) ?? outcome);
   }
 
   /** The client of a large write waits for the usual time, but the attempt stays open for longer. */

@@ -15,6 +15,7 @@ import type { Call, CallError, CallOutcome, LearnerProof, MemberChange } from '.
 import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 import type { TransferPolicy } from '../leadership/transfer-policy.ts';
+import { awaitApplied } from './applied-calls.ts';
 import { ChangeOrder, type ChangeOrderOptions, type PendingChange } from './change-order.ts';
 import { refuse } from './problem.ts';
 
@@ -25,7 +26,7 @@ type Change = () => Promise<CallOutcome>;
 export interface MemberCallsOptions {
   readonly runtime: Runtime;
   readonly node: Node;
-  readonly transport: Pick<PeerTransport, 'identify'>;
+  readonly transport: Pick<PeerTransport, 'identify' | 'call'>;
   readonly transferPolicy: Pick<TransferPolicy, 'findRefusal' | 'ranking' | 'transfer'>;
   readonly clusterId: () => string | null;
   /** The lowest feature level that a new node must know. */
@@ -46,7 +47,7 @@ export interface MemberCallsOptions {
   readonly voterListKeeper: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
 }
 
-/** Executes the calls that change the members or the leader. */
+/** Executes the calls that change the members or the leader, or wait for the members. */
 export class MemberCalls {
   readonly #options: MemberCallsOptions;
   readonly #order: ChangeOrder;
@@ -58,6 +59,7 @@ export class MemberCalls {
 
   execute(call: Exclude<Call, { type: 'propose' }>, signal?: AbortSignal): Promise<CallOutcome> {
     if (call.type === 'admitLearner') return this.#options.admissions.admit(call);
+    if ('index' in call) return awaitApplied(call, this.#options);
     return this.#order.run(call, signal, (change) => this.#execute(call, change));
   }
 

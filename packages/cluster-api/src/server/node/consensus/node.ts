@@ -1,5 +1,5 @@
 import type { AppliedBatch, Version, WriteResult } from '@metad/kv-store';
-import { decodeCommand } from '@metad/kv-store/internal';
+import { decodeCommand, VERSION_STEP } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   type InstallSnapshot,
@@ -16,6 +16,7 @@ import {
 } from '@metad/raft-core';
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
 import type { Timer } from '../../process/runtime.ts';
+import { BarrierGrants } from './barrier-grants.ts';
 import { Driver } from './driver.ts';
 import { Elections, type TransferOutcome } from './elections.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
@@ -50,6 +51,7 @@ const MAX_TURN_MS = 20;
  */
 export class Node {
   readonly contact: QuorumContact;
+  readonly grants: BarrierGrants;
   readonly peerEvents: PeerEvents;
   readonly #options: NodeOptions;
   readonly #raft: Raft;
@@ -62,6 +64,7 @@ export class Node {
   readonly #state: StateTracker;
   readonly #peers: PeerList;
   readonly #membershipListeners = new Set<() => void>();
+  readonly #turnListeners = new Set<() => void>();
   readonly #driver: Driver;
   readonly #loop: TurnLoop;
   #tick = 0;
@@ -75,6 +78,7 @@ export class Node {
     const { runtime } = options;
     this.#options = options;
     this.contact = new QuorumContact(runtime);
+    this.grants = new BarrierGrants(runtime);
     this.#loop = new TurnLoop(
       runtime,
       () => this.#runTurn(),
@@ -120,8 +124,15 @@ export class Node {
       logger: options.logger,
     });
     this.peerEvents = new PeerEvents(this.#loop, this.#raft, this.#state);
-    this.#state.listen(({ leader }, last) => {
+    this.#state.listen(({ leader, term }, last) => {
       if (leader !== last.leader) this.#leaderChanged(leader);
+      if (leader === this.id && (leader !== last.leader || term !== last.term))
+        this.grants.noteElection(this.#raft.place());
+    });
+    // This also runs at the start. A restored cluster begins with a first membership, but nodes of the old one may remain.
+    this.onMembership(() => {
+      if (this.#raft.place().membership.logId.index > 1 || this.version >= VERSION_STEP)
+        this.grants.noteMembersChanged();
     });
   }
 
@@ -139,6 +150,11 @@ export class Node {
    */
   get proofAgeMs(): number {
     return this.#options.runtime.now() - this.#provenAt;
+  }
+
+  get isSoleVoter(): boolean {
+    const { configs } = this.#raft.place().membership.membership;
+    return configs.length === 1 && configs[0]?.length === 1 && configs[0][0] === this.id;
   }
 
   /** See {@link Removal.isLeftBehind}. */
@@ -285,6 +301,11 @@ export class Node {
     this.#membershipListeners.add(listener);
   }
 
+  /** Calls `listener` at the end of each turn of the loop. */
+  onTurn(listener: () => void): void {
+    this.#turnListeners.add(listener);
+  }
+
   /**
    * Passes messages to Raft, and stops at the first one that a correct node cannot have sent. Returns what is wrong
    * with that message, or null.
@@ -332,6 +353,7 @@ export class Node {
 
   #take(message: Message): void {
     this.contact.observe(message);
+    this.grants.observe(message);
     this.#raft.step(message);
   }
 
@@ -427,6 +449,7 @@ export class Node {
     }
     this.#driver.sendDuringSync();
     this.#observe();
+    for (const listener of this.#turnListeners) listener();
   }
 
   /** Reports what the last turn has changed. */

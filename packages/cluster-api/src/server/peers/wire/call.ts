@@ -6,7 +6,16 @@ import {
   WireError,
   type WireReader,
 } from '@metad/kv-store/internal';
-import { type LogId, type Membership, type NodeId, type Term, term, unreachable } from '@metad/raft-core';
+import {
+  type LogId,
+  type LogIndex,
+  logIndex,
+  type Membership,
+  type NodeId,
+  type Term,
+  term,
+  unreachable,
+} from '@metad/raft-core';
 import {
   readList,
   readLogId,
@@ -63,11 +72,21 @@ export type MemberChange = { readonly basedOn?: ChangeBasis } & (
   | { readonly type: 'transferLeader'; readonly to: NodeId | null }
 );
 
+/**
+ * Waits until the committed entry at `index` is applied. Only sent from `HANDOVER_LEVEL` on.
+ * - `awaitApplied`: on the node that gets the call, which need not be the leader.
+ * - `awaitAppliedByAll`: on every node that may consider itself current.
+ */
+export type AppliedCall =
+  | { readonly type: 'awaitApplied'; readonly index: LogIndex }
+  | { readonly type: 'awaitAppliedByAll'; readonly index: LogIndex };
+
 /** A request to the leader. Any node may forward one for its clients. */
 export type Call =
   | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
   /** Adds an invited learner. */
   | ({ readonly type: 'admitLearner' } & LearnerProof)
+  | AppliedCall
   | MemberChange;
 
 export type CallOutcome =
@@ -125,6 +144,9 @@ export function writeCall(call: Call): unknown[] {
       return [call.type, call.node, call.addr];
     case 'admitLearner':
       return [call.type, call.key, call.invitationKey, call.label, call.level];
+    case 'awaitApplied':
+    case 'awaitAppliedByAll':
+      return [call.type, call.index];
     case 'removeLearner':
       return [call.type, call.node];
     case 'changeMembership':
@@ -144,7 +166,7 @@ export function readCall(reader: WireReader): Call {
   if (head.type !== 'basedOn' || head.fields !== 3) return readFields(reader, head);
   const basedOn = { term: reader.integer(), index: reader.integer() };
   const call = readFields(reader, readType(reader));
-  if (call.type === 'propose' || call.type === 'admitLearner')
+  if (call.type === 'propose' || call.type === 'admitLearner' || 'index' in call)
     throw unknownTypeError('call', head.type, head.fields);
   return { ...call, basedOn };
 }
@@ -158,6 +180,8 @@ function readFields(reader: WireReader, { type, fields }: ReturnType<typeof read
     const [key, invitationKey, label] = [reader.string(), reader.string(), reader.string()];
     return { type, key, invitationKey, label, level: reader.integer() };
   }
+  if ((type === 'awaitApplied' || type === 'awaitAppliedByAll') && fields === 1)
+    return { type, index: logIndex(reader.integer()) };
   if (type === 'removeLearner' && fields === 1) return { type, node: readNodeId(reader) };
   if (type === 'changeMembership' && fields === 1) {
     return { type, voters: readList(reader, () => readNodeId(reader)) };

@@ -55,6 +55,7 @@ function calls(on: Member, more: Partial<LeaderCallsOptions> = {}): LeaderCalls 
     runtime: SYSTEM_RUNTIME,
     node: on.node,
     transport: {
+      call: () => Promise.reject(new Error('no call is expected')),
       identify: (addr) =>
         Promise.resolve(answers.get(addr) ?? { type: 'failed', reason: 'connection refused' }),
     },

@@ -181,6 +181,13 @@ test.for<[PeerFrame, string]>([
   expect(decodeFrame(Buffer.from(hex, 'hex'))).toEqual(frame);
 });
 
+test.each(['awaitApplied', 'awaitAppliedByAll'] as const)('the call %s keeps its bytes', (type) => {
+  const frame: PeerFrame = { type: 'call', id: 1, call: { type, index: logIndex(7) } };
+  const body = Buffer.from([0x93, 1, 1, 0x92, 0xa0 + type.length, ...Buffer.from(type), 7]);
+  expect(encodeFrame(frame).subarray(FRAME_HEADER_BYTES)).toEqual(body);
+  expect(decodeFrame(body)).toEqual(frame);
+});
+
 test('the frames for invited learners keep their bytes', () => {
   const proof = { key: 'k', invitationKey: 'i', label: 'l', level: 4 };
   const frames: PeerFrame[] = [

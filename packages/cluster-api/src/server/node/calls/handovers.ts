@@ -1,0 +1,73 @@
+import { decodeCommand, HANDOVER_LEVEL, isSlowToDecode } from '@metad/kv-store/internal';
+import type { LogIndex } from '@metad/raft-core';
+import type { AppliedCall, CallOutcome } from '../../peers/wire/call.ts';
+import type { Runtime } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+import { confirmedOrExpired } from './applied-calls.ts';
+import type { Releases } from './releases.ts';
+
+export interface HandoversOptions {
+  readonly runtime: Pick<Runtime, 'now'>;
+  readonly node: Pick<Node, 'until'>;
+  readonly releases: Releases;
+  readonly currentLevel: () => number;
+  readonly callLeader: (call: AppliedCall) => Promise<CallOutcome>;
+}
+
+const STOPPED: CallOutcome = {
+  type: 'unknown',
+  message: "this node stopped while another node may still have served the address's previous owner",
+};
+
+/**
+ * Holds the response to a write that gives an address to a new owner, until no node can serve the previous owner's data.
+ * The leader confirms that as soon as it can. Without a confirmation, the release expires, so the wait needs no quorum.
+ */
+export class Handovers {
+  readonly #options: HandoversOptions;
+  /** The writes share one call at a time, so that they cannot crowd out other calls on the link to the leader. */
+  #call: Promise<boolean> | null = null;
+  #wanted = 0 as LogIndex;
+  #confirmed = 0;
+  #held = 0;
+
+  constructor(options: HandoversOptions) {
+    this.#options = options;
+  }
+
+  /** Number of responses that are being held. */
+  get held(): number {
+    return this.#held;
+  }
+
+  /** A failed precondition or a conflict is held too, because the client may conclude that its first attempt succeeded. */
+  async hold(command: Uint8Array, outcome: CallOutcome): Promise<CallOutcome> {
+    const { releases, currentLevel } = this.#options;
+    if (outcome.type !== 'done' || releases.isEmpty || currentLevel() < HANDOVER_LEVEL) return outcome;
+    const write = isSlowToDecode(command) ? null : decodeCommand(command);
+    const release = write === null || write.type === 'write' ? releases.before(write) : undefined;
+    if (release === undefined) return outcome;
+    this.#held += 1;
+    const isSafe = await confirmedOrExpired(this.#confirm(release.index), release.until, this.#options);
+    this.#held -= 1;
+    return isSafe ? outcome : STOPPED;
+  }
+
+  async #confirm(index: LogIndex): Promise<boolean> {
+    if (index > this.#wanted) this.#wanted = index;
+    while (this.#confirmed < index) {
+      this.#call ??= this.#callLeader(this.#wanted);
+      if (!(await this.#call)) return false;
+    }
+    return true;
+  }
+
+  async #callLeader(index: LogIndex): Promise<boolean> {
+    const { type } = await this.#options.callLeader({ type: 'awaitAppliedByAll', index });
+    this.#call = null;
+    if (type !== 'done') return false;
+    this.#confirmed = index;
+    this.#options.releases.forgetUpTo(index);
+    return true;
+  }
+}
