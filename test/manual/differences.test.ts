@@ -52,6 +52,12 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
     async () => expect(DEFAULT_METAD_SETTINGS.waitTimeoutSeconds).toBe(25),
   ],
   '/self?wait=true without a mapping: waits until the client has a mapping': [['wait-self-unmapped']],
+  'a long poll with prev_version=abc or index=7: waits for at most one second': [
+    async () => {
+      for (const query of ['prev_version=abc', 'index=7'])
+        expect((await guest(`/self?wait=true&${query}&timeout=600`, '127.0.1.9')).status).toBe(404);
+    },
+  ],
   'a change that the client may not see: does not make the long poll return': [['wait-forbidden-change']],
   'wait=true&prev_version=0, which confd sends: waits for at most one second': [
     async () => {
@@ -105,14 +111,15 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await guest('/stars', '127.0.1.1')).text).toBe('/*\tstar\n');
     },
   ],
-  'a rule such as /key*, or /v1/mapping/10.0.0.0/24: is also taken literally, but with a warning': [
+  'a rule or a target such as /key*, or a rule with an empty path: is rejected with 400': [
+    ['rules-wildcard-is-a-whole-name'],
     async () => {
-      const rule = await put('/v1/rule', { '10.0.0.2': [{ path: '/key*', mode: 1 }] });
-      expect(rule.headers['x-metad-warning']).toContain('key*');
-      const mapping = await put('/v1/mapping/10.0.0.0/24', { site: '/sites/a' });
-      expect(mapping.headers['x-metad-warning']).toContain('range');
-      expect((await manage('GET', '/v1/mapping/10.0.0.0')).text).toBe('/24/site\t/sites/a\n');
+      expect((await manage('PUT', '/v1/rule', '{"10.0.0.2":[{"path":"","mode":1}]}')).status).toBe(400);
+      expect((await manage('PUT', '/v1/mapping/10.0.0.2/a', '"/key*"')).status).toBe(400);
     },
+  ],
+  'a write to /v1/mapping/10.0.0.0/24: is rejected with 400': [
+    async () => expect((await manage('PUT', '/v1/mapping/10.0.0.0/24', '{"a":"/a"}')).status).toBe(400),
   ],
   'X-Forwarded-For from a sender that is not a trusted proxy: is refused with 403': [
     async () => {

@@ -48,11 +48,10 @@ test('an address that its key node takes from a host is listed, and can be given
 test('a dry run has the warnings of the cluster', async () => {
   const site = await InProcessSite.open();
   await site.must('host add first 10.0.0.1 --instance-id i-1');
-  const line = `host add web 10.0.0.2 --instance-id i-1 --forbid /a/key* --cloud-init ${site.folderWith('user-data', 'users: []')}`;
+  const line = `host add web 10.0.0.2 --instance-id i-1 --cloud-init ${site.folderWith('user-data', 'users: []')}`;
   const foreseen = warningsIn(await site.must(`${line} --dry-run`));
   expect(foreseen).toEqual([
     expect.stringContaining('another host has the instance id'),
-    expect.stringContaining('literal "*"'),
     expect.stringContaining('user-data'),
   ]);
   expect(warningsIn(await site.must(line))).toEqual(foreseen);

@@ -61,6 +61,7 @@ export { describePathExcess, findPathExcess, type PathLimits } from './core/http
 export { MAX_PARSED_BYTES, MAX_SENT_BYTES, Transfers, type TransfersInUse } from './core/http/transfers.ts';
 export { warningHeaders } from './core/http/warning-list.ts';
 export { WriteQueue } from './core/http/write-queue.ts';
+export { describeSuspect, findSuspect, suspectOfRule } from './core/manage/commands/suspect-paths.ts';
 export { HEALTH, UP } from './core/manage/routes/node-routes.ts';
 export { REPLAYED, requestKeyOf, WRITE_HEADERS } from './core/manage/write/write.ts';
 export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';

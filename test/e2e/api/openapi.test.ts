@@ -123,7 +123,17 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'web', body: { addresses: ['10.0.7.1'], rules: null, cloudInit: { 'user-data': 'x' } } },
       { at: 'db', body: { addresses: ['10.0.7.1'] }, status: 409 },
     ],
-    'PATCH /v1/hosts/{name}': [{ at: 'web', body: { rules: [{ path: '/a*', mode: 0 }] } }],
+    'PATCH /v1/hosts/{name}': [
+      {
+        at: 'web',
+        body: {
+          rules: [
+            { path: '/*/key', mode: 0 },
+            { path: '/a', mode: 1 },
+          ],
+        },
+      },
+    ],
     'PUT /v1/hosts/{name}/addresses/{address}': [{ at: 'web/addresses/10.0.7.2@red' }],
     'DELETE /v1/hosts/{name}/addresses/{address}': [{ at: 'web/addresses/10.0.7.1' }],
     'GET /v1/hosts': [{ at: '?network=red' }],

@@ -149,13 +149,14 @@ test('a host of release 0.2.0 keeps its instance id, and its next life gets a ne
   expect(await read('10.0.4.2', '/latest/meta-data/instance-id')).toMatch(/^i-[0-9a-f]{17}$/);
 });
 
-test('a pattern that hides nothing gets a warning, and a range is not an address', async () => {
+test('a pattern that hides nothing is refused, and a range is not an address', async () => {
   await manage.hosts.put('star', { addresses: ['10.0.5.1'] });
-  expect(await must('host edit star --forbid /nodes/star/si*')).toContain(
-    'metadctl: warning: the rule "/nodes/star/si*" matches only a name with a literal "*"',
-  );
-  await must('host edit star --remove-rule /nodes/star/si*');
-  expect((await stored('star'))?.rules).toEqual([{ path: '/nodes/star', mode: 1 }]);
+  const before = await stored('star');
+  expect(await run('host edit star --forbid /nodes/star/si*')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('the path "/nodes/star/si*" has a literal "*"'),
+  });
+  expect(await stored('star')).toEqual(before);
   expect(await run('host add all 10.0.5.0/24')).toMatchObject({
     code: 2,
     output: expect.stringContaining('use metadctl range replace'),

@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ImportBuffer } from '../../../packages/cluster-api/src/tools/metadctl/imports/import-buffer.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
@@ -110,4 +112,25 @@ test('rules decide as in the original, and invalid ones allow nothing', () => {
   );
   expect(texts).toEqual([['/ 1', '/a 0', '/b 0', '/c/d 0'], []]);
   expect(warnings).toHaveLength(2);
+});
+
+test('misspelled rules are imported with a warning, listed by the health check, and can be applied again', async () => {
+  const rules = [{ path: '/key*', mode: 0 }];
+  const source = createServer(({ url }, response) =>
+    response.end(JSON.stringify(url === '/v1/rule' ? { '10.0.9.1': rules } : {})),
+  ).listen(0, '127.0.0.1');
+  onTestFinished(() => void source.close());
+  await once(source, 'listening');
+  const cause = 'the path "/key*" has a literal "*"';
+  const found = { code: 0, output: expect.stringContaining(cause) };
+  expect(await run(`metad 127.0.0.1:${Object(source.address()).port}`)).toMatchObject(found);
+  const ctl = (...args: string[]) => metadctl(...args, ...cluster.endpoints(1));
+  expect(await ctl('check', 'health')).toMatchObject(found);
+
+  const folder = join(cluster.scratch('misspelled'), 'export');
+  expect(await ctl('export', folder)).toMatchObject({ code: 0 });
+  await cluster.manage(1, 'DELETE', '/v1/rule?hosts=10.0.9.1');
+  expect(await ctl('apply', folder, '--yes')).toMatchObject({ ...found, code: 1 });
+  expect(await ctl('apply', folder, '--yes', '--literal')).toMatchObject({ code: 0 });
+  expect(await ctl('check', 'health')).toMatchObject(found);
 });

@@ -610,12 +610,15 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await write('PUT', '/v1/data/plain', 'a value');
     const tofu = await open(
       host('careless', 'addresses = ["10.8.0.1"]\nboot_files = { user-data = "packages: []" }') +
-        resource('metad_range', 'range = "10.8.1.0/24"\nrules = { "/keys/key*" = "allow" }') +
+        resource(
+          'metad_range',
+          'range = "10.8.1.0/24"\nrules = { "/keys" = "allow", "/*/secret" = "forbid" }',
+        ) +
         resource('metad_data', 'path = "/plain/below"\nvalue = 1'),
     );
     const warnings = (await tofu.apply()).split('Warning: ').slice(1);
     expect(warnings).toHaveLength(3);
-    for (const part of ['#cloud-config', 'key*', 'hides the value of /plain'])
+    for (const part of ['#cloud-config', 'is overridden', 'hides the value of /plain'])
       expect(warnings).toContainEqual(expect.stringContaining(part));
   });
 

@@ -67,6 +67,8 @@ export interface GuestCounts {
   readonly truncated: boolean;
   /** The members that have not responded. Their guests are missing from the counts. */
   readonly silent: readonly UnresponsiveNode[];
+  /** Describes up to 10 stored rules that a write would refuse as misspelled, if the caller may read rules. */
+  readonly misspelledRules?: readonly string[];
 }
 
 export function isGuestCounts(found: unknown): found is GuestCounts {

@@ -424,4 +424,6 @@ export interface EraseBody {
 export interface Batch<Operation = BatchOperation> {
   readonly if?: readonly BatchCondition[] | undefined;
   readonly do: readonly Operation[];
+  /** If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled. */
+  readonly literal?: boolean | undefined;
 }

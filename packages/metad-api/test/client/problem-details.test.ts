@@ -105,9 +105,9 @@ describe('a node sends details', () => {
     expect(await bodyOf(node, 'GET /v1/data/missing')).toEqual(NOT_FOUND);
   });
 
-  test('of warnings, in a preview and in the headers of a write', async () => {
+  test('of warnings, in a preview', async () => {
     const node = newNode();
-    const batch = { do: [{ put: '/v1/mapping/10.0.0.0', value: { 24: '/nothing', star: '/a/*' } }] };
+    const batch = { do: [{ put: '/v1/mapping/10.0.0.0', value: { a: '/nothing' } }] };
     const preview = await bodyOf(node, 'POST /v1/batch-preview?reach=true', batch);
     expect(preview.warningDetails).toHaveLength(preview.warnings.length);
     expect(preview.warningDetails).toContainEqual({
@@ -115,11 +115,6 @@ describe('a node sends details', () => {
       path: '/nothing',
       remedy: 'fillTarget',
     });
-    const { headers } = await node.manage('POST', '/v1/batch', batch);
-    expect(JSON.parse(headers.get('x-metad-warning-details') ?? '')).toMatchObject([
-      { remedy: 'useRange' },
-      null,
-    ]);
   });
 
   test('of a list of warnings that it has cut', async () => {

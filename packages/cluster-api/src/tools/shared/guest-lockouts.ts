@@ -72,21 +72,26 @@ const CAUSES: Readonly<
 };
 
 /**
- * Returns one fault for each network whose guests are locked out, and one for each with failed guests. A credential that
- * may not see guests gets none. If the call fails in any other way, that is returned as a fault too. It then becomes a
- * warning, and does not change the exit code.
+ * Returns one fault for each network whose guests are locked out, one for each with failed guests, and one for each
+ * misspelled rule. A credential that may not see guests gets none. If the call fails in any other way, that is returned as
+ * a fault too. It then becomes a warning, and does not change the exit code.
  */
 export async function readGuestFaults(
   fleet: Pick<Fleet, 'guests'>,
   { signal }: Pick<CallOptions, 'signal'>,
 ): Promise<Fault[]> {
   try {
-    const { networks } = await fleet.guests({ signal, timeoutMs: TIMEOUT_MS });
+    const { networks, misspelledRules = [] } = await fleet.guests({ signal, timeoutMs: TIMEOUT_MS });
     const lockouts = networks.filter(({ lockedOut }) => lockedOut).map(describeLockout);
     const failures = networks.filter(({ failed }) => failed > 0).map(describeFailures);
     return [
       ...firstOf(lockouts, 'more networks have locked-out guests'),
       ...firstOf(failures, 'more networks have guests that could not apply a change'),
+      ...misspelledRules.map((text) => ({
+        fault: `an access rule probably has no effect: ${printable(text)}`,
+        remedy:
+          'correct the rule with metadctl host edit or metadctl range edit, and their option --remove-rule',
+      })),
     ];
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;

@@ -16,6 +16,7 @@ import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../..
 import { type ManageParts, WRITE_QUERY } from '../../core/manage/base/common.ts';
 import { notAnAddress } from '../../core/manage/commands/named-network.ts';
 import { deleteRules, setRules } from '../../core/manage/commands/rule-commands.ts';
+import { findSuspectCondition } from '../../core/manage/commands/suspect-paths.ts';
 import {
   deleteFromTree,
   type LeafLimits,
@@ -45,6 +46,7 @@ interface Batch {
   readonly operations: readonly ContentCommand[];
   /** For each operation, the index of the item in `do` that produced it. One item can produce several operations. */
   readonly items: readonly number[];
+  readonly isLiteral: boolean;
 }
 
 /** The inputs for converting the items of one batch: the trees that it can write, and the limits of one write. */
@@ -118,6 +120,12 @@ const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Ite
     {
       if: z.array(condition).max(MAX_ITEMS).default([]),
       do: z.array(operation).min(1).max(MAX_ITEMS),
+      literal: z
+        .boolean()
+        .optional()
+        .describe(
+          'If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled',
+        ),
     } satisfies WideShapeOf<Untyped<BatchBody, 'if' | 'do'>>,
     { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
   );
@@ -186,7 +194,9 @@ function* readBatch(document: JsonValue, context: BatchContext): Steps<Checked<B
       items.push(i);
     }
   }
-  return ok({ preconditions, operations, items });
+  const isLiteral = lists.value.literal ?? false;
+  const misspelled = isLiteral ? null : yield* findSuspectCondition(preconditions, operations);
+  return misspelled === null ? ok({ preconditions, operations, items, isLiteral }) : refuse(misspelled);
 }
 
 function readCondition(item: ConditionItem, context: BatchContext): Checked<Precondition> {

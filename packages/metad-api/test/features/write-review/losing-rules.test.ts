@@ -27,7 +27,6 @@ test.for([
   [['+/roles/*', '-/*/web/secret'], '"/roles/web/secret"'],
   [['+/a/*/c', '-/*/b'], '"/a/b/c"'],
   [['+/a', '-/*/*/secret'], '"/a/*/secret"'],
-  [['+/roles/web', '-/self/role/secret'], 'not to paths below /self'],
 ] as const)('the rules %j get a warning', async ([rules, text]) => {
   const warnings = await warningsFor(ManagePort.open(), 'PUT /v1/rule', { '::1': rulesOf(...rules) });
   expect(warnings).toEqual([expect.stringContaining(text)]);

@@ -67,6 +67,7 @@ export function applyCommand(options: ProgramOptions): Command {
       '--exit_code',
       `With --dry-run: exit with code ${EXIT.differs} if applying the files would change the cluster`,
     )
+    .option('--literal', 'Write access rules and mapping targets even if their paths look misspelled')
     .option(
       '--take_over',
       'Allow a host to take an address that is already in use, and allow a CSV file to move a host to another network or tenant',

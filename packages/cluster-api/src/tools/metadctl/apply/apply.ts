@@ -27,6 +27,7 @@ export interface ApplyFlags extends WriteFlags {
   readonly prune?: readonly string[];
   readonly take_over?: true;
   readonly exit_code?: true;
+  readonly literal?: true;
 }
 
 /** The flags that say how to read the input. */
@@ -97,6 +98,7 @@ export async function apply(
   session: ManageSession,
 ): Promise<boolean> {
   const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
+  if (flags.literal) desired.isLiteral = true;
   desired.warnings.forEach(session.warn);
   const plan = await makePlan(desired, options, session);
   const {

@@ -148,8 +148,9 @@ export async function makePlan(
     const coarseSteps = stepsAt(1);
     if (fitsOneWrite(coarseSteps)) steps = coarseSteps;
   }
+  const sender = { ...session, literal: desired.isLiteral || undefined };
   const batches = partsOf(steps).map((part, i, all) =>
-    batchPart(part, session, conditionAfterPart(all[i - 1] ?? [])),
+    batchPart(part, sender, conditionAfterPart(all[i - 1] ?? [])),
   );
   const { early, late } = planNetworks(desired, actual, fullyPrunedNetworks, session);
   const last = partsOf(profileSteps.filter(isLast)).map((part) => batchPart(part, session));
@@ -187,20 +188,23 @@ export async function makePlan(
  */
 function batchPart(
   steps: readonly Step[],
-  session: ManageSession,
+  session: ManageSession & { readonly literal?: true | undefined },
   afterPrevious: BatchCondition | null = null,
 ): Part {
-  const { client, signal } = session;
+  const { client, signal, literal } = session;
   const send = (version: number, ...more: BatchCondition[]) => {
     const batch = batchOf(steps, version);
-    return client.batch({ ...batch, if: [...more, ...(batch.if ?? [])] }, { signal });
+    return client.batch({ ...batch, literal, if: [...more, ...(batch.if ?? [])] }, { signal });
   };
   return {
     differences: steps.flatMap((step) => step.differences),
     send,
     ...(afterPrevious !== null && { sendEarly: (version) => send(version, afterPrevious) }),
     preview: (reach) =>
-      client.dryRun.batch({ do: steps.flatMap((step) => step.operations) }, { signal, reach, brief: true }),
+      client.dryRun.batch(
+        { do: steps.flatMap((step) => step.operations), literal },
+        { signal, reach, brief: true },
+      ),
     split(position) {
       const stepByOperation = steps.flatMap((step) => step.operations.map(() => step));
       const refused = (steps.length === 1 ? steps[0] : stepByOperation[position ?? -1]) ?? null;

@@ -2,7 +2,13 @@ import { isUtf8 } from 'node:buffer';
 import { canonicalPath, DEFAULT_NETWORK, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import type { AccessRule } from '@metad/metad-api/client';
-import { canonicalIpClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
+import {
+  canonicalIpClient,
+  DEFAULT_METAD_SETTINGS,
+  describeSuspect,
+  findSuspect,
+  suspectOfRule,
+} from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { branchesAbove } from '../../shared/files/tree.ts';
 import { DesiredState } from '../desired-state/desired-state.ts';
@@ -109,6 +115,16 @@ export class ImportBuffer {
         this.note(
           `${client} has * in a mapping target, but no access rules; after the import, the * alone grants no access, so add rules for this client`,
         );
+      const suspects = [
+        ...(rules ?? []).map(suspectOfRule),
+        ...[...mapping.values()].map((target) => findSuspect(target, 'target')),
+      ].filter((suspect) => suspect !== null);
+      this.#desired.isLiteral ||= suspects.length > 0;
+      for (const suspect of suspects)
+        if (!data.values.has(suspect.stem) && !data.branches.has(suspect.stem))
+          this.note(
+            `${client} has a rule or a mapping target that is imported unchanged, but matches no data: ${describeSuspect(suspect)}`,
+          );
       if (mapping.has('/cloud-init'))
         this.note(
           `${client} has the mapping key cloud-init, which is special in metad: the data that it points to can be served at /latest and /openstack`,

@@ -29,6 +29,8 @@ export interface WritePlan {
   readonly note?: string;
   /** Warnings about input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
+  /** If true, rules and mapping targets are stored even if they look misspelled. */
+  readonly isLiteral?: boolean;
   /** If true, the response describes what the write would do, and nothing is written. */
   readonly isPreview?: boolean;
 }

@@ -2,6 +2,7 @@ import type { Leaf } from '@metad/kv-store';
 import {
   canonicalPath,
   DEFAULT_NETWORK,
+  isMacClient,
   joinPath,
   networkPath,
   ROOT,
@@ -9,7 +10,9 @@ import {
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Mapping } from '../../../client/managed-records.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { addressOf } from '../../http/client-name.ts';
+import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { canonicalRange } from '../../http/range.ts';
 import { describePathExcess, findPathExcess } from '../../http/target.ts';
 import type { WideSchemaOf } from '../../routing/client-types.ts';
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../../routing/json-body.ts';
@@ -56,6 +59,7 @@ export function mappingTree(limits: LeafLimits, network: NamedNetwork = null): T
     *leavesOf(path, document, size) {
       const stored = locate(path);
       if (stored === null) return refuse(notAClient(network, segmentsOf(path)[0] ?? ''));
+      if (looksLikeRange(path)) return refuse(NOT_A_RANGE);
       const leaves = yield* mappingLeaves(
         { path: path === ROOT ? ROOT : stored, document, network },
         limits,
@@ -65,6 +69,22 @@ export function mappingTree(limits: LeafLimits, network: NamedNetwork = null): T
     },
     childName: (path, name) => (path === ROOT ? clientIn(network, name.trim()) : name.trim() || null),
   };
+}
+
+const NOT_A_RANGE = advised(
+  badRequest('a mapping belongs to one address, so a prefix length in its URL would become a mapping key'),
+  'for a range, use /v1/ranges; for a key that is a number, put the key in the body',
+  'useRange',
+);
+/** The smallest mapping key that looks like a prefix length. Smaller numbers are usually the keys of a numbered group. */
+const MIN_USUAL_PREFIX = 8;
+
+/** Whether a path begins like `/10.0.8.0/24`. */
+function looksLikeRange(path: string): boolean {
+  const [, client, digits] = /^\/([^/]+)\/(\d{1,3})(?:@[^/]*)?(?:\/|$)/.exec(path) ?? [];
+  if (client === undefined || isMacClient(client)) return false;
+  if (Number(digits) < MIN_USUAL_PREFIX) return canonicalRange(`${addressOf(client)}/${digits}`) !== null;
+  return Number(digits) <= (client.includes(':') ? 128 : 32);
 }
 
 /** Converts a document that is written to the root, to a client or to one of its keys. */

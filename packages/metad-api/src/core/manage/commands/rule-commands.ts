@@ -1,4 +1,5 @@
 import type { AccessRule, ContentCommand } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { AccessRule as ClientRule } from '../../../client/documents.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
@@ -86,6 +87,9 @@ export function* readRules(
     const read = readPath(rule.data.path, limits);
     if (read.type === 'problem') return read;
     const path = read.value;
+    // An unset variable must not open the whole tree.
+    if (path === ROOT && !rule.data.path.startsWith('/'))
+      return refuse(badRequest(`${name}[${i}]: the path is empty; for the whole tree, write "/"`));
     if (rules.has(path))
       return refuse(badRequest(`${client ?? 'the list'} has two rules for the path ${path}; keep one`));
     rules.set(path, { path, mode: rule.data.mode ?? 0 });

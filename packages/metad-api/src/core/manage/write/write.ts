@@ -7,16 +7,18 @@ import { allows, type Identity } from '../../credentials/credential.ts';
 import { admitWrite, storedKeyOf } from '../../credentials/write-admission.ts';
 import { answerOf } from '../../http/answer.ts';
 import { UNDO_HEADER } from '../../http/headers.ts';
-import { type Checked, NOT_FOUND, ok, refuse } from '../../http/problem.ts';
+import { atItem, type Checked, NOT_FOUND, ok, type Problem, refuse } from '../../http/problem.ts';
 import { textOf, warningHeaders } from '../../http/warning-list.ts';
 import { renderConfirmation } from '../../render/render.ts';
 import type { PortContext, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { response } from '../../routing/schemas.ts';
+import { inTurns, nextTurn, QUERY_COST, StepMeter } from '../../steps.ts';
 import { contentOf, documentAnswer, type ManageParts } from '../base/common.ts';
 import { withoutPresentModes } from '../base/host-permissions.ts';
 import { findReadLack, findWriteLack, isAdministrative } from '../base/permissions.ts';
 import type { CheckedWrite, WritePlan, WriteRequest } from '../base/write-plan.ts';
+import { isInUse, refusalOf, suspectGrants } from '../commands/suspect-paths.ts';
 import { readAccessChanges } from './access-changes.ts';
 import { problemOf } from './write-problems.ts';
 
@@ -123,6 +125,9 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const { operations, idempotencyKey } = admitted.value;
 
   // 3. Review hosts, mappings, rules and settings. A write of data needs no review.
+  const misspelled =
+    isAdministrative(operations) && !plan.isLiteral ? await findMisspelled(plan, parts) : null;
+  if (misspelled !== null) return misspelled;
   const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
   const warnings = plan.warnings ?? [];
   const reviewed =
@@ -141,6 +146,21 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   });
   const checked = { command, plan, request, review: reviewed.value.review, mayReadRules };
   return await (plan.isPreview ? (parts.preview?.(checked) ?? NOT_FOUND) : replicate(checked, parts));
+}
+
+/** Refuses a rule or a mapping target with a suspect name that the data does not have. */
+async function findMisspelled({ operations, items }: WritePlan, parts: ManageParts): Promise<Problem | null> {
+  const suspects = await inTurns(suspectGrants(operations));
+  // The sender may have just written that data through another node.
+  const lag = suspects.length === 0 ? null : await parts.freshness.passBarrier();
+  if (lag !== null) return lag;
+  const meter = new StepMeter();
+  for (const [suspect, at] of suspects) {
+    if (!parts.feed.read((view) => isInUse(view, suspect)))
+      return items === undefined ? refusalOf(suspect) : atItem('do', items[at] ?? at, refusalOf(suspect));
+    if (meter.shouldYieldAfter(QUERY_COST)) await nextTurn();
+  }
+  return null;
 }
 
 /** Proposes the command to Raft, waits until this node has applied it, and renders the confirmation. */

@@ -1,14 +1,19 @@
 import { createRoute } from '@hono/zod-openapi';
+import { ROOT } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import type { GuestCounts, NetworkGuests, StateTally } from '../../../client/delivery-guests.ts';
 import { ok } from '../../../core/http/problem.ts';
 import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
+import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { stepwise } from '../../../core/steps.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
+import { SharedResult } from '../states/shared-result.ts';
+import { findMisspelledRules } from '../states/stored-rules.ts';
 
 const TALLY = z.object({
   served: z.int(),
@@ -46,14 +51,20 @@ const GUESTS = z
     ),
     truncated: z.boolean().describe('Whether there are more than 1000 networks'),
     silent: UNRESPONSIVE_NODES,
+    misspelledRules: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'Describes up to 10 stored rules that a write would refuse as misspelled. Absent if there are none, or if the caller may not read rules',
+      ),
   } satisfies ShapeOf<GuestCounts>)
   .meta({ id: 'GuestCounts' });
 
 /**
- * Adds `/v1/guests`, which counts the guests by their state. It needs no quorum, and shows no more than
- * `/metrics` does.
+ * Adds `/v1/guests`, which counts the guests by their state. It needs no quorum. A sender that may not read rules
+ * sees no more than in `/metrics`.
  */
-export function guestRoute(app: PortApp, { feed, guestCounter }: DeliveryParts): void {
+export function guestRoute(app: PortApp, { feed, guestCounter, clock }: DeliveryParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/guests',
@@ -70,8 +81,14 @@ export function guestRoute(app: PortApp, { feed, guestCounter }: DeliveryParts):
       ),
     },
   });
+  const storedRules = new SharedResult(() => stepwise(findMisspelledRules(feed)), clock);
   addRoute(app, route, async (c) => {
-    const body = await guestCounter.countGuests();
+    const misspelledRules =
+      findReadLack(c.var.identity, 'rule', ROOT) === null ? await storedRules.fresh() : [];
+    const body = {
+      ...(await guestCounter.countGuests()),
+      ...(misspelledRules.length > 0 && { misspelledRules }),
+    };
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }

@@ -1,0 +1,146 @@
+import type { AccessRule, Leaf, Operations, Precondition } from '@metad/kv-store';
+import { canonicalPath, parentOf, type StateView, segmentsOf, targetsOf } from '@metad/kv-store/internal';
+import { FORBID } from '@metad/kv-store/internal/host-model';
+import { atItem, badRequest, type Problem } from '../../http/problem.ts';
+import { splitTarget } from '../../http/target.ts';
+import { quote } from '../../render/quote.ts';
+import { StepMeter, type Steps } from '../../steps.ts';
+import { SELF } from '../../view/mapping.ts';
+
+// A URL is percent-decoded, but the path of a rule, a mapping target or a condition is taken literally. If such a path
+// looks like a URL or a pattern, or has a stray space, it probably matches nothing: the rule forbids nothing, and the
+// condition `absent` always holds. Any text is a valid name, so the path is accepted if that name is really in use.
+
+/** A path that is probably misspelled. */
+export interface Suspect {
+  readonly path: string;
+  /** The path up to its last suspect name. */
+  readonly stem: string;
+  /** Completes a sentence that begins with the path. */
+  readonly cause: string;
+}
+
+type Use = 'allow' | 'forbid' | 'target' | 'condition';
+
+/** Rules out most paths quickly, because every registration of a host passes here. */
+const MAYBE_SUSPECT = /[%*\s]|\/(?:self|v1)\b/;
+const ESCAPE = /%[\da-f]{2}/i;
+const ROUTE = /^\/v1\/(?:data|mapping)(?=\/|$)/;
+
+function causeIn(name: string, use: Use): string | null {
+  if (name !== name.trim()) return 'has a name that begins or ends with white space; remove it';
+  if (ESCAPE.test(name))
+    return 'is percent-encoded, but only URLs are decoded; write the characters themselves';
+  if (!name.includes('*')) return null;
+  if (use === 'target' || use === 'condition') return 'has a literal "*"; only rules have wildcards';
+  return name === '*' ? null : 'has a literal "*"; a wildcard must be a whole name, as in /nodes/*/key';
+}
+
+export function findSuspect(written: string, use: Use): Suspect | null {
+  if (!MAYBE_SUSPECT.test(written)) return null;
+  const path = canonicalPath(written);
+  const names = segmentsOf(path);
+  for (let end = names.length; end > 0; end -= 1) {
+    const cause = causeIn(names[end - 1] ?? '', use);
+    if (cause !== null) return { path, stem: `/${names.slice(0, end).join('/')}`, cause };
+  }
+  const [route] = ROUTE.exec(path) ?? [];
+  if (route !== undefined) return { path, stem: route, cause: `is the URL of a route; leave out ${route}` };
+  if (use !== 'forbid' || `/${names[0]}` !== SELF) return null;
+  return {
+    path,
+    stem: SELF,
+    cause: "hides nothing, because rules apply to paths in the data; forbid the mapping's target instead",
+  };
+}
+
+export function suspectOfRule({ path, mode }: AccessRule): Suspect | null {
+  return findSuspect(path, mode === FORBID ? 'forbid' : 'allow');
+}
+
+/** Whether the data has the suspect name. */
+export function isInUse(view: StateView, { stem }: Suspect): boolean {
+  return view.leavesPage('data', stem, { after: null, limit: 1 }).length > 0;
+}
+
+export function describeSuspect({ path, cause }: Suspect): string {
+  return `the path ${quote(path)} ${cause}`;
+}
+
+export function refusalOf(suspect: Suspect): Problem {
+  return badRequest(
+    `${describeSuspect(suspect)} (to keep the path as it is, write data there first, or use a batch with "literal": true)`,
+  );
+}
+
+/** Returns the suspect rules and mapping targets whose names the write does not create, each with its operation's index. */
+export function* suspectGrants(operations: Operations): Steps<[Suspect, number][]> {
+  const [found, meter] = [new Map<string, [Suspect, number]>(), new StepMeter()];
+  for (const [at, operation] of operations.entries()) {
+    for (const suspect of checkGrants(operation)) {
+      if (suspect !== null && !found.has(suspect.stem)) found.set(suspect.stem, [suspect, at]);
+      if (meter.shouldYieldAfter(1, suspect?.path.length)) yield;
+    }
+  }
+  if (found.size === 0) return [];
+  const written = yield* writtenPaths(operations);
+  return [...found.values()].filter(([{ stem }]) => !written.has(`data${stem}`));
+}
+
+function* checkGrants(operation: Operations[number]): Iterable<Suspect | null> {
+  const grant: {
+    readonly mapping?: readonly Leaf[] | undefined;
+    readonly rules?: readonly AccessRule[] | null | undefined;
+  } | null =
+    operation.type === 'putHost' ? operation : operation.type === 'setRange' ? operation.grant : null;
+  const lists =
+    operation.type === 'setRules' ? operation.rules.map(([, rules]) => rules) : [grant?.rules ?? []];
+  for (const rules of lists) for (const rule of rules) yield suspectOfRule(rule);
+  const mapping = 'leaves' in operation && operation.tree === 'mapping' ? operation.leaves : grant?.mapping;
+  for (const [, value] of mapping ?? [])
+    for (const target of targetsOf(value)) yield findSuspect(target, 'target');
+}
+
+/**
+ * Refuses a condition with a suspect name that the batch does not write, unless the mistake would make the batch fail
+ * anyway. The state is not consulted, so that a retry gets the same result as the first attempt.
+ */
+export function* findSuspectCondition(
+  conditions: readonly Precondition[],
+  operations: Operations,
+): Steps<Problem | null> {
+  let written: ReadonlySet<string> | undefined;
+  for (const [at, { type, tree, path }] of conditions.entries()) {
+    const suspect = findSuspect(path, 'condition');
+    if (suspect === null) continue;
+    written ??= yield* writtenPaths(operations);
+    if (written.has(tree + suspect.stem)) continue;
+    const decoded = splitTarget(suspect.stem);
+    if (type === 'absent' || (decoded.type === 'ok' && written.has(tree + decoded.value.path)))
+      return atItem(
+        'if',
+        at,
+        badRequest(
+          `${describeSuspect(suspect)} (to keep the path as it is, add "literal": true to the batch)`,
+        ),
+      );
+  }
+  return null;
+}
+
+/** Returns the paths that the operations specify, and all their ancestors. Each has its tree as a prefix: `data/a`. */
+function* writtenPaths(operations: Operations): Steps<ReadonlySet<string>> {
+  const [written, meter] = [new Set<string>(), new StepMeter()];
+  for (const one of operations) {
+    if (one.type === 'putHost' || one.type === 'putProfile')
+      written.add(`${one.type === 'putHost' ? 'host' : 'profile'}/${one.name}`);
+    if (!('tree' in one)) continue;
+    const paths = 'leaves' in one ? one.leaves.map(([path]) => path) : 'paths' in one ? one.paths : [];
+    for (const path of 'path' in one ? [one.path, ...paths] : paths) {
+      for (let at: string | null = path; at !== null && !written.has(one.tree + at); at = parentOf(at))
+        written.add(one.tree + at);
+      if (meter.shouldYieldAfter(1, path.length)) yield;
+    }
+  }
+  return written;
+}
