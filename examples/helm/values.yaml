@@ -57,8 +57,9 @@ voters:
 learners:
   # The name of a Secret with the key `invitation`. Without it there are no learners.
   secret: ""
-  # true: a stale learner stays in the Service, so that guests boot without a quorum. false: only current ones are in it.
-  serveStale: true
+  # true: a stale learner stays in the Service and serves all guests, so that they boot without a quorum. Set it only if
+  # you never reuse addresses, because the new owner of an address could get the previous owner's data.
+  serveStale: false
   resources:
     requests: { cpu: 250m, memory: 768Mi }
     limits: { memory: 768Mi }

@@ -107,8 +107,8 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} serves stale metadata, although it knows a leader"
-          action: Look for a full or slow disk and a slow network. If guests connect to this node without a proxy, stop the node so that they don't read stale data.
+          summary: "{{ $labels.instance }} is stale, although it knows a leader"
+          action: Look for a full or slow disk and a slow network. If guests connect to this node without a proxy, stop the node so that they move to another one.
           page: docs/operations/fail-over.md#stale-nodes
 
       - alert: MetadNodeBehind

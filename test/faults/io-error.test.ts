@@ -102,7 +102,7 @@ test(
 );
 
 test(
-  'a leader whose disk hangs in a checkpoint is replaced too, says that it is stuck, and serves its guests',
+  'a leader whose disk hangs in a checkpoint is replaced too, says that it is stuck, and serves its guests only with serve-stale',
   skipFor(missing),
   async () => {
     await waitUntil(() => allowReader(cluster.node(1)).then(() => true), 'the rule of the reader');
@@ -118,6 +118,8 @@ test(
     );
     const other = await cluster.leader(cluster.ids.filter((id) => id !== hung));
     await cluster.write(other, 'during/the/hang', 'written');
+    expect((await cluster.metadata(hung, '/guest/name', READER_IP)).status).toBe(503);
+    cluster.serveStale(hung);
     const answer = await cluster.metadata(hung, '/guest/name', READER_IP);
     expect([answer.text, answer.headers['x-metad-stale']]).toEqual(['"one"', 'true']);
 

@@ -73,7 +73,7 @@ async function play({ faults, owners }: Plan): Promise<Record<string, number>> {
           [leader],
           cluster.ids.filter((id) => id !== leader),
         );
-        await more('marked as stale', 100);
+        await more('refused as stale', 100);
       }
       await more('new owners', owners);
       peers.heal();

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KeyPair, learnerIdOf } from '../../packages/cluster-api/src/server/invitations/key-pair.ts';
@@ -209,6 +209,20 @@ export class NodeSet {
       );
       throw error;
     }
+  }
+
+  /** Lets these nodes serve all guests while they are stale, until the returned function is called. */
+  serveStale(...ids: readonly number[]): () => void {
+    const files = ids.map((id) => {
+      const { dataDir } = this.node(id);
+      mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+      const file = join(dataDir, 'serve-stale');
+      writeFileSync(file, '');
+      return file;
+    });
+    return () => {
+      for (const file of files) rmSync(file);
+    };
   }
 
   /** Stops a node with SIGTERM. */

@@ -97,7 +97,7 @@ describe('three sites', skipFor(missingGo), () => {
     }
   });
 
-  test('a site that is cut off serves its last state, and catches up when it returns', async () => {
+  test('a site that is cut off serves its last state only with serve-stale, and catches up when it returns', async () => {
     await shown(guests.usual, '/latest/meta-data/');
     nodes.network.part([1, 2], SITE_C);
     // This file shares the barrier of the listing. A barrier of its own would fail.
@@ -105,6 +105,8 @@ describe('three sites', skipFor(missingGo), () => {
     await register('third');
     await register('late', `${macOf(1)}@red`);
     for (const id of SITE_C) await nodes.untilCurrent(id, false);
+    for (const port of Object.values(guests)) expect(await shown(port, USER_DATA)).toBe('503');
+    const switchOff = cluster.serveStale(...SITE_C);
     const responses = await Promise.all([
       shown(guests.usual, USER_DATA),
       shown(guests.late, USER_DATA),
@@ -113,6 +115,7 @@ describe('three sites', skipFor(missingGo), () => {
       cluster.manage(3, 'PUT', '/v1/data/key', 'value').then(({ status }) => status),
     ]);
     expect(responses).toEqual(['#!second, stale', '404', '503', 503, 503]);
+    switchOff();
 
     connectSites();
     await untilServed(guests.usual, '#!third');

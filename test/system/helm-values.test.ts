@@ -85,6 +85,17 @@ describe('the chart', await needs('helm'), () => {
     expect(learner).toMatchObject({ args: ['--xff=true'], livenessProbe: {} });
   });
 
+  test('only with serveStale do learners get that file, and stay ready while they are stale', async () => {
+    const [[strict], [lenient]] = [
+      await podsWith('settings.xff=true'),
+      await podsWith('learners.serveStale=true'),
+    ];
+    expect(strict.initContainers).toBeUndefined();
+    expect(strict.containers[0].readinessProbe.httpGet.path).toBe('/current');
+    expect(lenient.initContainers[0].command.at(-1)).toContain('/data/metad/serve-stale');
+    expect(lenient.containers[0].readinessProbe).toHaveProperty('tcpSocket');
+  });
+
   test('can leave the ids to the platform', async () => {
     const pods = await podsWith('platformAssignsIds=true');
     expect(JSON.stringify(pods)).not.toMatch(/runAsUser|runAsGroup|"fsGroup"/);

@@ -302,14 +302,12 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     await until(READ, 'db');
   });
 
-  test('without a quorum a learner serves guests, unless serveStale is off', async () => {
+  test('without a quorum a learner serves guests only with serveStale', async () => {
     const cut = `nft 'table ip cut { chain forward { type filter hook forward priority 0; tcp dport 21001 drop; }; }'`;
     const rollOut = 'kubectl rollout status deployment/metad-learners';
-    await run(`${UPGRADE} --set learners.serveStale=false; ${rollOut}`);
-    await untilMembers({ learners: 1 });
     await run(cut);
     await until(ready('learner'), 'false');
-    await run(`nft delete table ip cut; ${UPGRADE}; ${rollOut}`);
+    await run(`nft delete table ip cut; ${UPGRADE} --set learners.serveStale=true; ${rollOut}`);
     await untilMembers({ learners: 1 });
 
     await run(cut);

@@ -30,6 +30,19 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "metad.learnerLabels" . | nindent 14 }}
+      {{- if $learners.serveStale }}
+      initContainers:
+        - name: serve-stale
+          image: {{ quote .Values.image }}
+          command:
+            - /usr/lib/metad/lib/node
+            - --eval
+            - "fs.mkdirSync('/data/metad', { recursive: true, mode: 0o700 }); fs.writeFileSync('/data/metad/serve-stale', '')"
+          securityContext: {{ include "metad.securityContext" $learners }}
+          resources: {{ toJson $learners.resources }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
+      {{- end }}
       containers:
         - {{- include "metad.container" (dict "root" . "role" $learners "scheme" "HTTP") | nindent 10 }}
           ports:

@@ -13,6 +13,7 @@ import { createManageApp, type ManageApp, type RouteContext } from './core/manag
 import type { MetricsPage } from './core/manage/routes/node-routes.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './core/metadata/budget-accounts.ts';
 import { MetadataApi } from './core/metadata/metadata-api.ts';
+import type { StaleGuardOptions } from './core/metadata/stale-guard.ts';
 import type { PatchCounts } from './core/patch/patch-reader.ts';
 import type { CacheUse } from './core/read/cached-reader.ts';
 import type { Staleness } from './core/read/staleness.ts';
@@ -152,7 +153,7 @@ export interface BudgetsInUse {
 }
 
 /** Everything that `createMetadApps` needs from the node that runs it. */
-export interface MetadDependencies extends DeliveryOptions {
+export interface MetadDependencies extends DeliveryOptions, StaleGuardOptions {
   readonly replica: Replica;
   readonly settings: MetadSettings;
   /** Signs identity tokens. Default: this node issues no identity tokens. */
@@ -180,8 +181,8 @@ export interface MetadDependencies extends DeliveryOptions {
   /** Called for each long poll with a version that is not understood. `parameter` is the client's text. */
   readonly onIgnoredVersion?: (client: string | null, parameter: string) => void;
   /**
-   * Responses are marked as stale when no read barrier has succeeded for this long. Default: no limit, and the node
-   * passes no periodic read barriers.
+   * The node is stale when no read barrier has succeeded for this long. It then refuses the guests that it knows only by
+   * their address, and marks its other responses. Default: no limit, and the node passes no periodic read barriers.
    */
   readonly staleAfterMs?: number;
   /**
@@ -227,6 +228,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     random: dependencies.random,
     staleAfterMs: dependencies.staleAfterMs,
     barrierSpacingMs: dependencies.barrierSpacingMs,
+    servesStale: dependencies.servesStale,
+    onStaleRefusal: dependencies.onStaleRefusal,
+    isKnownMachine: (caller) => callers.isKnownMachine(caller),
     maxLagOf: (client) => networks.get(networkNameOf(client))?.maxLag,
     isBootRequest,
   });

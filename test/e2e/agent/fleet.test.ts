@@ -95,6 +95,7 @@ test(`${AGENTS} agents keep their files through ${KILLS} kills, a lagging learne
   }
   const initial = VOTERS.map((id) => `${id}=127.0.0.1:${ports[id - 1]}`).join(',');
   await Promise.all(VOTERS.map((id) => cluster.start(id, '--initial_cluster', initial)));
+  cluster.serveStale(LEARNER);
   await cluster.start(LEARNER, '--join', cluster.node(1).addr);
   await waitUntil(
     async () => (await cluster.manage(1, 'PUT', '/v1/sessions', { default: 'required' })).status === 200,

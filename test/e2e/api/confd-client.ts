@@ -94,6 +94,8 @@ export class ConfdClient {
     for (const key of this.#options.keys) {
       const reply = await this.#get(key);
       if (reply === null) return;
+      // confd fails on a body that is not JSON, as that of a 503.
+      if (!reply.headers['content-type']?.includes('json')) return;
       walk(key, JSON.parse(reply.text), values);
     }
     // A template that needs a missing value fails, and the file is not changed.

@@ -98,10 +98,11 @@ test('the limit per address holds, and closed streams no longer count', async ()
   }
 });
 
-test('an isolated node refuses reads with max_lag, and answers others', async () => {
+test('an isolated node with serve-stale refuses reads with max_lag, and answers others', async () => {
   const [alone = 0, ...others] = cluster.ids;
   const fresh = () => cluster.metadata(alone, '/seen?max_lag=0.2', client);
   expect((await fresh()).status).toBe(200);
+  const switchOff = cluster.serveStale(alone);
   for (const id of others) cluster.pause(id);
   try {
     const refused = await waitUntil(async () => {
@@ -113,6 +114,7 @@ test('an isolated node refuses reads with max_lag, and answers others', async ()
     expect((await cluster.metadata(alone, '/seen?max_lag=86400', client)).status).toBe(200);
   } finally {
     for (const id of others) cluster.resume(id);
+    switchOff();
   }
   await waitUntil(async () => (await fresh()).status === 200, 'fresh reads again');
 });

@@ -113,6 +113,7 @@ export class BadEndpoints {
 
     // With another token it has no link to any node.
     this.#writeClusterToken(NODES.stale, 'x'.repeat(32));
+    cluster.serveStale(NODES.stale);
     cluster.launch(NODES.stale, '--last_state_after', '1s');
     const db = new Database(join(cluster.node(NODES.quarantined).dataDir, 'state.db'));
     // With the checksum of its position, the node would know that the file is damaged.

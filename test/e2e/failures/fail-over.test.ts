@@ -109,12 +109,13 @@ test('after kill -9 of all nodes at once, no acknowledged write is lost', async 
   }
 });
 
-// One of three nodes is not a majority. It acknowledges no writes, but still serves local reads, so that
-// machines can boot.
+// One of three nodes is not a majority. It acknowledges no writes, but with serve-stale it still serves
+// local reads, so that machines can boot.
 describe('a node without a majority', () => {
   const client = '192.0.2.7';
 
   beforeAll(async () => {
+    cluster.serveStale(...cluster.ids);
     await cluster.manage(1, 'PUT', '/v1/data', { kept: 'as it is' });
     await cluster.manage(1, 'PUT', '/v1/rule', { [client]: [{ path: '/', mode: 1 }] });
     await cluster.converged();

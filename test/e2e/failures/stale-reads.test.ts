@@ -31,6 +31,7 @@ async function expectStale(): Promise<void> {
 
 beforeAll(async () => {
   await cluster.form(2);
+  cluster.serveStale(1);
   await cluster.client().hosts.put('web', { addresses: [GUEST], data: { a: '1' } });
   await cluster.converged();
 });

@@ -174,7 +174,7 @@ test('a removed learner stops serving, and stays out until it is started with a 
   expect(await readSelf(FIRST)).toEqual({ role: 'web' });
 });
 
-test('it follows a new leader, and serves without a quorum', async () => {
+test('it follows a new leader, and serves without a quorum only with serve-stale', async () => {
   await cluster.kill9(await cluster.leader(VOTERS));
   await manage().data.merge('/nodes/web/role', 'db');
   expect(await readSelf(FIRST)).toEqual({ role: 'db' });
@@ -183,5 +183,8 @@ test('it follows a new leader, and serves without a quorum', async () => {
     async () => (await cluster.manage(FIRST, 'GET', '/ready')).status === 503,
     'the loss of the leader',
   );
-  expect(json(await cluster.metadata(FIRST, '/self/node', GUEST))).toEqual({ role: 'db' });
+  const read = () => cluster.metadata(FIRST, '/self/node', GUEST);
+  await waitUntil(async () => (await read()).status === 503, 'a refusal');
+  cluster.serveStale(FIRST);
+  expect(json(await read())).toEqual({ role: 'db' });
 });

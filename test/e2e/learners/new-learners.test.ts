@@ -13,7 +13,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 
 // What a node serves in an outage, depending on whether it has caught up since it was last added. Pausing the only voter
-// cuts off learners of all kinds.
+// cuts off learners of all kinds. They have serve-stale, because they would otherwise refuse the guest in any case.
 
 const GUEST = '10.0.0.5';
 const LAST_STATE_MS = 200;
@@ -61,6 +61,7 @@ describe.for([
       await cluster.add(ADDED, '--standby', ...FLAGS);
       await cluster.add(JOINED, '--join', cluster.node(1).addr, ...FLAGS);
     }
+    cluster.serveStale(...LEARNERS);
     for (const id of isFirst ? LEARNERS : [INVITED]) cluster.launch(id);
     for (const id of isFirst ? [ADDED] : [ADDED, JOINED]) {
       await cluster.listening(id);
@@ -132,12 +133,13 @@ describe.for([
 
 describe('a directory of the previous release', () => {
   const cluster = useCluster();
-  test('lets guests boot without a quorum directly after the upgrade', {
+  test('lets guests boot without a quorum directly after the upgrade, if serve-stale was set before', {
     ...skipFor(whyNoPreviousRelease()),
     timeout: 900_000,
   }, async () => {
     for (const id of [1, 2]) cluster.install(id, buildPreviousRelease().metad);
     await cluster.form(2);
+    cluster.serveStale(2);
     await cluster.client().hosts.put('web', { addresses: [GUEST], cloudInit: { 'user-data': '#!boot' } });
     await cluster.converged();
     await cluster.kill9(1, 2);

@@ -51,6 +51,8 @@ beforeAll(async () => {
   await manage().hosts.put('web', { addresses: [GUEST], data: { secret: 'old' } });
   for (const name of [FIRST, REMOVED]) {
     await cluster.addInvited(name, await invite(), ...FLAGS);
+    // Only the cluster's refusal must keep a learner from serving. The copies have this file too.
+    cluster.serveStale(name);
     await cluster.start(name);
   }
   await cluster.stop(FIRST);

@@ -220,6 +220,7 @@ describe('a removed node reports its removal on all ports, and can be added agai
       cluster.launch(3, '--last_state_after', '1s');
     };
     const startOthers = () => Promise.all([1, 2].map((id) => cluster.start(id)));
+    cluster.serveStale(3);
     await remove(3);
     await expectRemoved(3);
     await restartAlone();

@@ -15,7 +15,7 @@ const MIN_HOLD_MS = 7500;
 /** Starts two voters, so that either is stale without the other. */
 async function formCluster(): Promise<void> {
   await cluster.form(2, '--trusted_proxies', '127.0.0.1');
-  const network = { maxLag: 2, holdUnregistered: true };
+  const network = { holdUnregistered: true };
   const documents = {
     'networks/default': network,
     'networks/red': { ...network, proxies: ['127.0.0.1'] },
@@ -83,6 +83,6 @@ test("the proxies hold and drop cloud-init's later requests if no node may answe
     // The health checks have not noticed the kill yet.
     dead.holdOnlyLaterFiles(),
     waitUntil(dead.haveNoNode, 'the health checks').then(dead.holdOnlyLaterFiles),
-    waitUntil(isStale, 'a node beyond maxLag').then(lagging.holdOnlyLaterFiles),
+    waitUntil(isStale, 'a stale node').then(lagging.holdOnlyLaterFiles),
   ]);
 });

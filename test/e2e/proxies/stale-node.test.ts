@@ -61,7 +61,7 @@ async function startGuest(example: (typeof ALL)[number]) {
 }
 
 test(
-  'the proxies avoid a cut-off learner that knows only the previous owner of an address, until no other node is left',
+  'the proxies avoid a cut-off learner that knows only the previous owner of an address, which refuses them unless it has serve-stale',
   skipFor(ALL.map(findObstacle).find((obstacle) => obstacle !== null) ?? null),
   async () => {
     const network = new PeerNetwork();
@@ -99,6 +99,13 @@ test(
     await waitUntil(() => streams.every(({ closed }) => closed), "the end of the old owner's streams");
 
     await cluster.kill9(1);
+    // Enough reads to reach each node. A proxy may close the connection when it notices the kill.
+    for (const guest of guests)
+      for (let count = 0; count < 3; count += 1) {
+        const response = await guest.get().catch(() => null);
+        expect(response?.resume().statusCode ?? 503).toBeGreaterThan(501);
+      }
+    cluster.serveStale(LEARNER);
     for (const guest of guests) await guest.readsOnly('old, stale');
     for (const guest of guests)
       expect(await text(await guest.get({ 'User-Agent': 'Cloud-Init/22.4.2' }))).toBe('old');

@@ -376,6 +376,8 @@ test('a node that stops answers the long polls of gateways, and a stale one tell
   expect(await cluster.stop(VOTER)).toMatchObject({ code: 0 });
   expect(await poll).toMatchObject({ status: 200, text: 'blue', nic: BLUE });
   await waitUntil(async () => !JSON.parse((await hv1.probe(port(LEARNER))).text).current, 'a stale learner');
+  expect(await hv1.ask(port(LEARNER), { nic: BLUE, path: SECRET })).toMatchObject({ status: 503, nic: BLUE });
+  cluster.serveStale(LEARNER);
   const stale = await hv1.ask(port(LEARNER), { nic: BLUE, path: SECRET });
   expect(stale).toMatchObject({ text: 'blue', headers: { 'x-metad-stale': 'true' } });
   expect(await hv1.ask(port(LEARNER), { nic: RED, path: SECRET })).toMatchObject({ status: 503, nic: RED });

@@ -45,6 +45,7 @@ test('every node accepts the tokens of every other one, also without a majority'
   expect(text).toMatch(/^metad_reads_without_token_total\{mode="required"\} 5$/m);
 
   const alone = await cluster.leader();
+  cluster.serveStale(alone);
   await cluster.kill9(...cluster.ids.filter((id) => id !== alone));
   await waitUntil(
     async () => (await cluster.metrics(alone)).Ok.state !== 'Leader',

@@ -126,10 +126,14 @@ class Story {
       await this.#keepWriting(ROUTES.length * WRITE_PAUSE_MS);
   }
 
-  /** The learner is cut off, and misses new owners. Then one voter is left beside it, and at last none. */
+  /**
+   * The learner is cut off, and misses new owners. Then one voter is left beside it, and at last none. The nodes
+   * have serve-stale, so that the gateway and the proxies must choose among stale responses.
+   */
   async #loseQuorum(): Promise<void> {
     const { site, relay, proxies } = this.#stage;
     const { cluster } = site;
+    const switchOff = cluster.serveStale(...cluster.ids);
     const sleepers = [];
     for (let n = 0; n < FURTHER_NICS; n += 1) sleepers.push(await this.#addGuest('gateway'));
     await this.#write(sleepers);
@@ -154,6 +158,7 @@ class Story {
       await site.heal();
       await waitUntil(async () => (await relay.report()).states.current === 4, 'the gateway to recover');
     });
+    switchOff();
   }
 
   async #restore(): Promise<void> {

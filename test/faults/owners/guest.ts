@@ -52,6 +52,7 @@ export class Guest {
       },
     });
     if (reply?.status === 401) this.#token = null;
+    if (reply?.status === 503 && reply.headers['x-metad-stale']) this.#run.count('refused as stale');
     if (reply?.status !== 200 && reply?.status !== 404) return;
     const isMarked = reply.headers['x-metad-stale'] !== undefined;
     const grants = [{ heldAt: Number.POSITIVE_INFINITY }, ...(token ? [token] : [])];
@@ -59,7 +60,6 @@ export class Guest {
       const secret = [...new Set(text.match(SECRET))].join(' and ') || null;
       this.#address.sightings.push({ kind, node: reply.node, secret, version, isMarked, sentAt, grants });
       this.#run.count(secret === null ? `${kind}s without an owner` : `${kind}s`);
-      if (isMarked) this.#run.count('marked as stale');
     }
   }
 

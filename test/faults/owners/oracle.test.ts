@@ -22,7 +22,7 @@ test.each<[name: string, violations: number, isStrict: boolean, sightings: Sight
   ['the owner of another version', 1, false, [{ ...OLD, version: 5, isMarked: true }]],
   ['a lag within the bound', 0, false, [{ ...OLD, sentAt: 120 }]],
   ['a longer lag', 1, false, [{ ...OLD, sentAt: 121 }]],
-  ['a longer lag with the mark', 0, false, [{ ...OLD, sentAt: 121, isMarked: true }]],
+  ['a longer lag with the mark', 1, false, [{ ...OLD, sentAt: 121, isMarked: true }]],
   ['any lag with maxLag 0', 1, true, [{ ...OLD, sentAt: 21, isMarked: true }]],
   ['two owners in one stream', 1, false, [OLD, NEW].map((one) => ({ ...one, grants }))],
   ['an owner who is newer than the token', 1, false, [{ ...NEW, grants: [{ heldAt: 9 }] }]],

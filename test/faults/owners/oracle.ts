@@ -43,21 +43,21 @@ export interface Address {
  *
  * 1. Every sighting, marked or not, shows exactly the owner at its version. Only the 404 that ends a wait or a stream
  *    may show nobody instead.
- * 2. Its version includes each handover that was acknowledged `staleAfterMs` before the request, unless it is marked as
+ * 2. Its version includes each handover that was acknowledged `staleAfterMs` before the request, even if it is marked as
  *    stale. With `maxLag: 0` it includes each one that was acknowledged before the request.
  * 3. A token or a stream shows only one owner. A token shows none that was registered after it was issued.
  */
 export function findViolations(address: Address, staleAfterMs: number): string[] {
   const { ip, network, isStrict, handovers, sightings } = address;
   const firstShown = new Map<Grant, Handover>();
-  const findViolation = ({ kind, secret, version, isMarked, sentAt, grants }: Sighting): string | null => {
+  const findViolation = ({ kind, secret, version, sentAt, grants }: Sighting): string | null => {
     const index = handovers.findLastIndex((handover) => handover.version <= version);
     const [shown, next] = [handovers[index], handovers[index + 1]];
     const mayBeEnd = secret === null && kind !== 'read';
     if (!mayBeEnd && secret !== (shown?.secret ?? null))
       return `the owner at that version is ${shown?.secret}`;
     const lagMs = sentAt - (next?.ackedAt ?? sentAt);
-    if (isStrict ? lagMs > 0 : lagMs > staleAfterMs && !isMarked) return `it is ${lagMs} ms behind`;
+    if (lagMs > (isStrict ? 0 : staleAfterMs)) return `it is ${lagMs} ms behind`;
     if (secret === null || shown === undefined) return null;
     for (const grant of grants) {
       if ((firstShown.get(grant) ?? shown) !== shown || shown.sentAt > grant.heldAt)

@@ -10,7 +10,7 @@ import { isList, isRecord } from './documents.ts';
  * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
  * - `noBootFiles`: the guest requests boot files, its host has none, and it is served nothing else.
  * - `unregistered`: the guest has lost its mapping and rules, and has no host.
- * - `unavailable`: status 503, as from a node that has had no leader for longer than the network's `maxLag`.
+ * - `unavailable`: status 503, as from a node that is stale, or further behind than the network's `maxLag`.
  * - `overloaded`: status 429.
  */
 export const REFUSAL_CAUSES = [

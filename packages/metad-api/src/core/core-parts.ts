@@ -4,6 +4,7 @@ import { Budget } from './http/budget.ts';
 import { Transfers } from './http/transfers.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestConsistency } from './metadata/guest-consistency.ts';
+import { StaleGuard, type StaleGuardOptions } from './metadata/stale-guard.ts';
 import { PatchReader } from './patch/patch-reader.ts';
 import { CachedReader } from './read/cached-reader.ts';
 import { Freshness, type MaxLagOf } from './read/freshness.ts';
@@ -13,6 +14,7 @@ import { Staleness } from './read/staleness.ts';
 import type { Replica } from './replica.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
 import type { BootViews } from './view/boot-views.ts';
+import type { Caller } from './view/caller.ts';
 import { Entitlements } from './view/entitlements.ts';
 import { createOwners, type Owners } from './view/owners.ts';
 import { CatchUp } from './wait/catch-up.ts';
@@ -51,6 +53,7 @@ export interface CoreParts extends StateParts {
   readonly waits: Budget;
   readonly staleness: Staleness;
   readonly freshness: Freshness;
+  readonly staleGuard: StaleGuard;
   readonly barriers: SharedBarriers;
   readonly consistency: GuestConsistency;
   readonly scheduler: ReadScheduler;
@@ -59,11 +62,12 @@ export interface CoreParts extends StateParts {
   readonly transfers: Transfers;
 }
 
-interface CoreOptions {
+interface CoreOptions extends StaleGuardOptions {
   readonly random?: (() => number) | undefined;
   readonly staleAfterMs?: number | undefined;
   readonly barrierSpacingMs?: number | undefined;
   readonly maxLagOf?: MaxLagOf;
+  readonly isKnownMachine?: (caller: Caller) => boolean;
   readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
 }
 
@@ -97,6 +101,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, options.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, maxLagOf });
+  const staleGuard = new StaleGuard({ ...options, freshness, staleness });
   const barriers = new SharedBarriers({ ...options, freshness, staleness, clock });
   const scheduler = new ReadScheduler({ state: replica.state, feed, clock });
   return {
@@ -107,6 +112,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
     streams,
     staleness,
     freshness,
+    staleGuard,
     barriers,
     scheduler,
     waits: waitBudget(settings),

@@ -7,7 +7,7 @@ import { settle, TestNode } from '../support/test-node.ts';
 
 /** A node whose state a test writes by itself, so that it can miss writes. */
 async function startNode() {
-  const node = new TestNode({}, { staleAfterMs: 5000 });
+  const node = new TestNode({}, { staleAfterMs: 5000, servesStale: () => true });
   await node.write('PUT', '/v1/data/a', 'old');
   await node.allow('127.0.0.1', '/');
   const { port } = await listening(node.apps.metadataListener);

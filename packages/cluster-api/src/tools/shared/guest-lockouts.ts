@@ -61,9 +61,9 @@ const CAUSES: Readonly<
   },
   unavailable: {
     reason:
-      "the nodes that they query are unavailable, or further behind the leader than the network's maxLag setting allows",
+      "the nodes that they query are unavailable, stale, or further behind the leader than the network's maxLag setting allows",
     remedy: (network) =>
-      `fix the nodes that are stale, or raise the maxLag of the network ${network}. ${SEE_REQUESTS}`,
+      `fix the nodes that are stale, or raise the maxLag of the network ${network} if it has one. ${SEE_REQUESTS}`,
   },
   overloaded: {
     reason: "they exceed the nodes' limits on client requests",

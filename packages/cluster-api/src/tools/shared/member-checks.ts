@@ -313,7 +313,7 @@ function staleBy(
       fault: `${affected.nodes} ${affected.members.length === 1 ? 'is' : 'are'} stale, so clients ${
         affected.members.every(({ status }) => status?.serving === 'catchingUp')
           ? 'are refused'
-          : 'may get old data'
+          : 'may be refused or get old data'
       }`,
       remedy: remedy(affected, view),
     }),

@@ -1,13 +1,14 @@
 import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
-import { type Checked, ok, refuse } from '../http/problem.ts';
-import type { Freshness, FreshnessResult } from '../read/freshness.ts';
+import { type Checked, ok, type Problem, refuse } from '../http/problem.ts';
+import type { FreshnessResult } from '../read/freshness.ts';
 import { PLAIN_TEXT } from '../render/error-answer.ts';
 import type { AddressCallers, Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
 import type { PendingResponse } from './pending-response.ts';
+import type { StaleGuard } from './stale-guard.ts';
 
 /** The special treatment of requests for boot files. Implemented by `features/boot-files`. */
 export interface BootPolicy {
@@ -32,7 +33,7 @@ export interface Arrival {
 export interface AdmissionParts {
   readonly callers: AddressCallers;
   readonly consistency: GuestConsistency;
-  readonly freshness: Freshness;
+  readonly staleGuard: StaleGuard;
   readonly clock: Clock;
   readonly boots?: BootPolicy;
   /** Called for each request, before its freshness check. */
@@ -64,6 +65,19 @@ export class Admission {
     return check === null ? caller : this.#admitAfter(check, response, caller);
   }
 
+  /** Repeats the freshness check at the end of a long poll. */
+  checkAgain({ request, caller }: PendingResponse): FreshnessResult {
+    return caller && this.#parts.staleGuard.admit(request, caller);
+  }
+
+  /** Resolves to the problem of `wait`, or to a refusal if this node has become stale during that wait. */
+  async checkAfter(wait: FreshnessResult, response: PendingResponse): Promise<Problem | null> {
+    const problem = await wait;
+    const { request, caller, barrier } = response;
+    if (problem !== null || barrier === 'passed' || caller === null) return problem;
+    return await this.#parts.staleGuard.check(request, caller);
+  }
+
   async #admitAfterBarrier(response: PendingResponse): Promise<Checked<Caller>> {
     const { callers, consistency, boots, clock } = this.#parts;
     const arrivedAt = clock.now();
@@ -77,12 +91,12 @@ export class Admission {
   }
 
   #check(response: PendingResponse, caller: Caller): FreshnessResult {
-    const { onIdentified, enroller, freshness } = this.#parts;
+    const { onIdentified, enroller, staleGuard } = this.#parts;
     const { request } = response;
     onIdentified?.(request, caller);
     // Proxies use the favicon for their health checks, so it needs no check of freshness.
     if (request.target === FAVICON) return null;
-    return enroller?.admit(response, caller) ?? freshness.admit(request, caller.client);
+    return enroller?.admit(response, caller) ?? staleGuard.admit(request, caller);
   }
 
   async #admitAfter(

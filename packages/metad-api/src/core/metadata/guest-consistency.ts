@@ -27,7 +27,7 @@ interface ConsistencyParts {
  * Prevents a lagging node from misleading its guests: see docs/consistency.md.
  * - A response is never older than a version that the request specifies. This guarantee has no fallback.
  * - The node passes a read barrier before it serves a boot file, and before it reports that a client is unknown. If the
- *   barrier fails, the node falls back to its local state, and marks the response as stale.
+ *   barrier fails, the node falls back to its local state if `StaleGuard` allows that, and marks the response as stale.
  */
 export class GuestConsistency {
   readonly #parts: ConsistencyParts;

@@ -37,7 +37,7 @@ import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import type { Freshness } from '../read/freshness.ts';
+import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
@@ -254,7 +254,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const isOutdated = answer.version !== this.#parts.feed.version;
       return isOutdated ? this.#reader.readForGuest(question, response.request) : answer;
     }
-    return consistency.passBarrier(response).then((refusal) => {
+    return this.#admission.checkAfter(consistency.passBarrier(response), response).then((refusal) => {
       const problem = this.#freshness.findProblem() ?? refusal;
       return problem === null ? this.#read(question, response) : this.#problem(problem, question.form);
     });
@@ -278,7 +278,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
         return this.#wait(read, query);
       this.#parts.onIgnoredWait?.(read.client, ignored);
     }
-    const refusal = await this.#parts.consistency.ensure(read.response);
+    return await this.#answerAfterCheck(this.#parts.consistency.ensure(read.response), read);
+  }
+
+  async #answerAfterCheck(wait: FreshnessResult, read: Read): Promise<Answer> {
+    const refusal = await this.#admission.checkAfter(wait, read.response);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
@@ -339,7 +343,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // The client has nothing to wait from, or the cluster has no such version.
     const newest = Math.max(seen ?? 0, readVersion(request.header('x-metad-version') ?? null) ?? 0);
     if ((seen === null && response.copy !== null && !isMistaken) || newest > feed.version)
-      return this.#answerIfNew(read);
+      return this.#answerAfterCheck(null, read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);
     const hasNothing = isMistaken || wantsPresentState(query) || versionHeader === '0';
@@ -395,10 +399,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     read.stopWatchingClient?.();
     read.stopWatchingStaleness?.();
     this.#parts.waits.giveBack(read.share);
-    const { response, client } = read;
+    const { response } = read;
     if (response.copy !== null) response.copy.unchangedUntil = unchangedUntil;
     try {
-      const check = end === 'gone' ? null : this.#freshness.admit(response.request, client);
+      const check = end === 'gone' ? null : this.#admission.checkAgain(response);
       if (check === null) this.#finishWait(read, end, null);
       else
         Promise.resolve(check)
@@ -411,7 +415,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
   #finishWait(read: HeldRead, end: WaitEnd, problem: Problem | null): void {
     const { response, freshness } = read;
-    if (problem !== null) response.send(this.#problem(problem, PLAIN_TEXT));
+    if (problem !== null) response.send(this.#problemAfterWait(problem, PLAIN_TEXT));
     else if (freshness === null) response.send(this.#answerAfter(end, read));
     else response.send(this.#answerFresh(end, read, freshness));
   }
@@ -431,8 +435,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (problem !== null) return this.#problemAfterWait(problem, read.form);
     const { consistency } = this.#parts;
     if (!consistency.isBoot(read.response)) return this.#answerIfNew(read);
-    return consistency
-      .passBarrier(read.response)
+    return this.#admission
+      .checkAfter(consistency.passBarrier(read.response), read.response)
       .then((refusal) =>
         refusal ? this.#problemAfterWait(refusal, read.form) : this.#answerAfter(end, read),
       );

@@ -8,13 +8,14 @@ import type { Transfers } from '../http/transfers.ts';
 import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
-import type { Freshness } from '../read/freshness.ts';
+import { checkInTurn, type Freshness } from '../read/freshness.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
 import type { PendingResponse } from './pending-response.ts';
+import type { StaleGuard } from './stale-guard.ts';
 
 /** Browsers always assume UTF-8, but without the charset, libraries such as Python's `requests` assume Latin-1. */
 const EVENT_STREAM = 'text/event-stream; charset=utf-8';
@@ -34,6 +35,7 @@ interface OpenerParts {
   readonly reader: CachedReader;
   readonly patches: PatchReader;
   readonly freshness: Freshness;
+  readonly staleGuard: StaleGuard;
   readonly consistency: GuestConsistency;
   readonly waits: Budget;
   readonly transfers: Transfers;
@@ -54,8 +56,8 @@ export class StreamOpener {
     { client, path, namedBy, guestAddress }: WaitQuery & Pick<MetadataQuery, 'guestAddress'>,
     response: PendingResponse,
   ): Promise<Checked<Answer | null>> {
-    const { feed, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
-    const { request, query, copy } = response;
+    const { feed, freshness, staleGuard, consistency, waits, streams, transfers, settings } = this.#parts;
+    const { request, query, copy, caller } = response;
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return jitterMs;
     const maxLagMs = readMaxLagMs(query);
@@ -76,6 +78,7 @@ export class StreamOpener {
     if (share.type === 'problem') return share;
     const { claimant } = share.value;
     const question = { client, path, namedBy, form: EVENT_FORM, guestAddress, isEvent: true };
+    const checkLag = freshness.streamCheck(client, maxLagMs.value);
     const stream = new EventStream(
       {
         client,
@@ -98,7 +101,7 @@ export class StreamOpener {
           return transfers.admit(answer, { claimant, onDone, limitPause }) === null ? release : null;
         },
         checkPermit: () => response.checkPermit(),
-        findProblem: freshness.streamCheck(client, maxLagMs.value),
+        findProblem: () => checkInTurn(checkLag(), () => caller && staleGuard.check(request, caller)),
         onGone: (listener) => request.onGone(listener),
         onClosed: () => waits.giveBack(share.value),
       },

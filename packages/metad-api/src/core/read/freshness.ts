@@ -20,6 +20,11 @@ interface Barrier {
 /** The result of a freshness check: a problem, or null on success. It is a promise only if a read barrier is needed. */
 export type FreshnessResult = Problem | null | Promise<Problem | null>;
 
+/** Runs the check `next` once `first` has succeeded. It creates no promise unless one of the checks does. */
+export function checkInTurn(first: FreshnessResult, next: () => FreshnessResult): FreshnessResult {
+  return first instanceof Promise ? first.then((problem) => problem ?? next()) : (first ?? next());
+}
+
 /** Returns how many seconds the responses to a client may lag behind the leader, if the operator has set a limit. */
 export type MaxLagOf = (client: string) => number | null | undefined;
 

@@ -1,4 +1,4 @@
-import type { Replica } from '../replica.ts';
+import { BARRIER_LEASE_MS, type Replica } from '../replica.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { BarrierTime } from './barrier-time.ts';
 
@@ -21,6 +21,18 @@ const MAX_OPEN_PROBES = 32;
 export const BARRIER_PATIENCE_MS = 4000;
 
 /**
+ * Limits `confirm` while no barrier finishes, as during a very large write. The limit is checked with each probe, and
+ * gateways give up after 8 seconds.
+ */
+const MAX_CONFIRM_MS = 7000;
+
+/** A call of `confirm` that is still waiting. */
+interface Confirmation {
+  readonly begunAt: number;
+  readonly resolve: (isConfirmed: boolean) => void;
+}
+
+/**
  * Tracks how old the state of this node may be. It passes a read barrier (Raft's ReadIndex) at regular intervals. These
  * barriers are called probes. Each successful barrier confirms that the state was up to date when the barrier began. A
  * plain read only compares two timestamps.
@@ -34,10 +46,14 @@ export class Staleness {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #staleAfterMs: number;
+  /** How long a successful barrier confirms the state. */
+  readonly #leaseMs: number;
   readonly #startedAt: number;
   readonly #stopTimer: (() => void) | undefined;
   readonly #barrierTime: BarrierTime | undefined;
   readonly #listeners = new Set<() => void>();
+  readonly #confirmations = new Set<Confirmation>();
+  #leaderSeenAt = Number.NEGATIVE_INFINITY;
   #provenAt = Number.NEGATIVE_INFINITY;
   #failedAt = Number.NEGATIVE_INFINITY;
   #timelyProofAt = Number.NEGATIVE_INFINITY;
@@ -48,6 +64,8 @@ export class Staleness {
     this.#replica = replica;
     this.#clock = clock;
     this.#staleAfterMs = staleAfterMs ?? Number.POSITIVE_INFINITY;
+    this.#leaseMs =
+      staleAfterMs === undefined ? Number.POSITIVE_INFINITY : Math.min(staleAfterMs, BARRIER_LEASE_MS);
     this.#startedAt = clock.now();
     if (staleAfterMs === undefined) return;
     this.#barrierTime = new BarrierTime(clock);
@@ -78,6 +96,35 @@ export class Staleness {
    */
   get isStale(): boolean {
     return this.ageMs > this.#staleAfterMs || !this.#replica.status().caughtUp;
+  }
+
+  /**
+   * Whether the lease of a successful barrier is still valid, or this node needs none. Unlike `isStale`, it gives a node
+   * that has just started no time to pass its first barrier.
+   */
+  get isConfirmed(): boolean {
+    return this.#isConfirmedAt(this.#clock.now());
+  }
+
+  #isConfirmedAt(time: number): boolean {
+    return time - this.#provenAt <= this.#leaseMs || this.#replica.hasAllWrites?.() === true;
+  }
+
+  /**
+   * Waits for a successful barrier whose lease includes the time of the call, however long that barrier takes.
+   * Resolves to false if a later barrier fails, and at once if this node has had no leader for longer than an election
+   * takes. The calls share the probes, so guests cause no load on the leader.
+   */
+  async confirm(): Promise<boolean> {
+    if (this.#hasLostLeader) return false;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    this.#confirmations.add({ begunAt: this.#clock.now(), resolve });
+    if (this.#openProbes === 0) void this.#probe();
+    return await promise;
+  }
+
+  get #hasLostLeader(): boolean {
+    return !this.#replica.status().hasLeader && this.#clock.now() - this.#leaderSeenAt > this.#staleAfterMs;
   }
 
   /**
@@ -117,9 +164,23 @@ export class Staleness {
   stop(): void {
     this.#stopTimer?.();
     this.#barrierTime?.stop();
+    this.#settleConfirmations(Number.POSITIVE_INFINITY);
+  }
+
+  /** Resolves the calls of `confirm` that have their proof, and fails the others if they began by `failsUntil`. */
+  #settleConfirmations(failsUntil: number): void {
+    for (const confirmation of this.#confirmations) {
+      const isConfirmed = this.#isConfirmedAt(confirmation.begunAt);
+      if (!isConfirmed && confirmation.begunAt > failsUntil) return;
+      this.#confirmations.delete(confirmation);
+      confirmation.resolve(isConfirmed);
+    }
   }
 
   #tick(): void {
+    const now = this.#clock.now();
+    if (this.#replica.status().hasLeader) this.#leaderSeenAt = now;
+    this.#settleConfirmations(this.#hasLostLeader ? now : now - MAX_CONFIRM_MS);
     if (this.isStale) for (const listener of this.#listeners) listener();
     void this.#probe();
   }
@@ -135,5 +196,6 @@ export class Staleness {
       notePassed?.();
       this.noteProof(begunAt);
     } else this.noteFailure(begunAt);
+    this.#settleConfirmations(begunAt);
   }
 }

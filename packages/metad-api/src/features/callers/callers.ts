@@ -141,6 +141,21 @@ export class Callers extends AddressCallers {
     return via === 'proxy' ? !forwardedFor?.includes(',') : forwardedFor === undefined;
   }
 
+  /**
+   * Whether Neutron has signed the caller's instance id, or a gateway reports the UUID of the VM that the host is for. A
+   * session token would prove nothing, because a node issues it to whoever has the address.
+   */
+  isKnownMachine({ client, via, uuid, refusal }: Caller): boolean {
+    if (via === 'neutron') return true;
+    if (client === null || uuid === undefined || refusal !== undefined) return false;
+    const holder = this.#parts.gateways.holders.get(client);
+    if (holder === null) return false;
+    if (holder.uuid !== undefined) return holder.uuid === uuid;
+    return this.#parts.feed.read(
+      (view) => view.registry().host(holder.host)?.instanceId.toLowerCase() === uuid,
+    );
+  }
+
   #isProxyOf(network: string, peerAddress: string): boolean {
     return isProxyOf(this.#parts.networks.get(network), peerAddress);
   }

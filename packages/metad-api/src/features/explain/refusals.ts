@@ -24,15 +24,19 @@ export async function findRefusals(client: string, parts: SessionRouteParts): Pr
     .filter((refusal) => refusal !== null);
 }
 
-/** A node refuses the clients of a network while it lags more than the network's `maxLag`. */
+/** A node refuses most clients while it is stale, and all clients of a network while it lags more than its `maxLag`. */
 async function lagRefusal(
   client: string,
-  { networks, freshness }: SessionRouteParts,
+  { networks, freshness, staleGuard }: SessionRouteParts,
 ): Promise<Refusal | null> {
   const network = networkNameOf(client);
   const seconds = networks.get(network)?.maxLag ?? null;
+  const certain = seconds !== null && (await freshness.ensureLag(seconds * 1000)) !== null;
+  if (!certain && staleGuard.isRefusing) {
+    const reason = 'if this node knows the guest only by its address, because the node is stale';
+    return { cause: 'maxLag', status: STATUS_OF.unavailable, certain, reason };
+  }
   if (seconds === null) return null;
-  const certain = (await freshness.ensureLag(seconds * 1000)) !== null;
   const limit = `the network ${network} allows a lag of ${seconds} s behind the leader`;
   const reason = certain
     ? `${limit}, and this node is further behind`

@@ -6,7 +6,7 @@ import { TestStream } from '../../support/test-stream.ts';
 const BINARY = Buffer.from([0xff, 0, 0x80]).toString('base64');
 
 async function startNode(): Promise<TestNode> {
-  const node = new TestNode({}, { staleAfterMs: 5000 });
+  const node = new TestNode({}, { staleAfterMs: 5000, servesStale: () => true });
   node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
   await node.write('PUT', '/v1/data', { app: { motd: 'two\nlines\t🔑', secret: 's' }, other: 'o' });
   await node.write('PUT', '/v1/hosts/web', {

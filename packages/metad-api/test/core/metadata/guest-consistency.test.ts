@@ -232,6 +232,7 @@ describe('a boot, and the verdict that a client is unknown,', () => {
   test('give way after 4 s, and then at once, until a barrier passes again', async () => {
     const node = await LaggingNode.open({ staleAfterMs: 60_000 });
     node.clock.advance(1);
+    await settle();
     const catchUp = node.lag();
     node.clock.advance(1);
     expect(await shown(await node.after(4000, USER_DATA))).toBe('200 old, stale');
@@ -244,7 +245,7 @@ describe('a boot, and the verdict that a client is unknown,', () => {
   });
 
   test('give way when the node becomes stale', async () => {
-    const node = await LaggingNode.open({ staleAfterMs: 5000 });
+    const node = await LaggingNode.open({ staleAfterMs: 5000, servesStale: () => true });
     node.lag();
     node.clock.advance(4000);
     expect(await shown(await node.after(1100, USER_DATA))).toBe('200 old, stale');

@@ -7,8 +7,9 @@ import { TestStream } from '../../support/test-stream.ts';
 const NO_QUORUM: BarrierOutcome = { type: 'unavailable', message: 'no quorum' };
 const REFUSING = { headers: { 'x-metad-stale': 'refuse' } };
 
+/** A node that serves all guests while it is stale. stale-guard.test.ts tests the default. */
 async function startNode(): Promise<TestNode> {
-  const node = new TestNode({}, { staleAfterMs: 5000 });
+  const node = new TestNode({}, { staleAfterMs: 5000, servesStale: () => true });
   await node.write('PUT', '/v1/data', { name: 'a' });
   await node.allow('10.1.0.1', '/');
   return node;

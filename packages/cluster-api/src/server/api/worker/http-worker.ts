@@ -39,6 +39,7 @@ import { invitationRoutes } from './invitation-routes.ts';
 import { ADDRESS_QUERY, MemberDirectory } from './member-directory.ts';
 import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
 import { accessLog, answerPeerQueries } from './request-log.ts';
+import { serveStaleSwitch } from './serve-stale.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
 // The entry point of the HTTP thread. `HttpThreadHandle` in http-thread-handle.ts starts it, and messages.ts lists what the two
@@ -389,6 +390,7 @@ function createApps(
     signer,
     settings: metadSettings(config),
     staleAfterMs: staleAfterMs(config),
+    ...serveStaleSwitch(config.dataDir, logger),
     // An invited learner can't query the members, so it knows only its own gateways.
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
     describeNode: (gateways) => directory.describe(gateways),

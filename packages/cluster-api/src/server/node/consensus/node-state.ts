@@ -24,7 +24,7 @@ export interface NodeState {
   /**
    * Whether this node serves the state that it had when it stopped, because it has found no leader since its start,
    * or cannot store the leader's entries.
-   * Machines must be able to boot without a quorum. The setting `last_state_after` says how long the node looks for a
+   * Enrolled VMs must be able to boot without a quorum. The setting `last_state_after` says how long the node looks for a
    * leader first.
    */
   readonly showsLastState: boolean;

@@ -35,6 +35,7 @@ export interface ManageParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
+  readonly staleGuard: { readonly isRefusing: boolean };
   readonly barriers: SharedBarriers;
   readonly catchUp: CatchUp;
   /** The compiled mapping and rules of each client of the metadata port. */

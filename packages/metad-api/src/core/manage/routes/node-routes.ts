@@ -55,6 +55,9 @@ export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPag
   });
   addRoute(app, route, (c) => {
     const reasons = reasonsAgainst(parts.replica);
+    // Any other reason says more.
+    if (reasons.length === 0 && parts.staleGuard.isRefusing)
+      reasons.push('this node is stale, and refuses the guests that it knows only by their address');
     return respond(c, reasons.length === 0 ? READY : jsonAnswer({ status: 'notReady', reasons }, 503));
   });
   currentRoute(app, parts);
@@ -63,8 +66,8 @@ export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPag
 
 /**
  * `/current`: whether the node is not stale. A node is stale if it has not passed a read barrier recently, and so may
- * miss writes. Unlike `/ready`, this route succeeds during an election, and fails on a node that knows its leader but
- * lags.
+ * miss writes. Unlike `/ready`, this route succeeds during an election, and fails on a lagging node even if
+ * `servesStale` is set.
  */
 function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
   const route = createRoute({

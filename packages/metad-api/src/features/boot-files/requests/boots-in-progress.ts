@@ -21,7 +21,7 @@ interface Held extends Timed {
 }
 
 /**
- * Keeps an outage from costing a guest its user-data, in a network with `maxLag`. Once cloud-init has `meta_data.json`,
+ * Keeps the refusals of a stale node from costing a guest its user-data. Once cloud-init has `meta_data.json`,
  * it takes a 503 for "no such file", but repeats a request whose connection breaks. So a refused request is held, and
  * then dropped. That works only on the guest's own connection. A gateway does the same in relay/boot.go.
  */

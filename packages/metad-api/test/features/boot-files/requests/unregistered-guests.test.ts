@@ -89,7 +89,7 @@ test('a held request has a route of its own, and a proxy may ask for another sta
 });
 
 test('a stale node leaves out the mark, so that the guest asks another node', async () => {
-  const node = await holdingNode({ staleAfterMs: 1000 });
+  const node = await holdingNode({ staleAfterMs: 1000, servesStale: () => true });
   node.replica.readBarrier = () => new Promise(() => undefined);
   node.clock.advance(1001);
   expect(await ask(node, '/openstack')).toBe(503);
