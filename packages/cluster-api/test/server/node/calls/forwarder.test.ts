@@ -41,7 +41,10 @@ function callsOf({ node, store }: Member): LeaderCalls {
   return new LeaderCalls({
     runtime: SYSTEM_RUNTIME,
     node,
-    transport: { call: () => Promise.reject(new Error('no call is expected')), identify: () => Promise.resolve({ type: 'failed', reason: 'not used' }) },
+    transport: {
+      call: () => Promise.reject(new Error('no call is expected')),
+      identify: () => Promise.resolve({ type: 'failed', reason: 'not used' }),
+    },
     clusterId: () => 'test',
     rowsOf: () => 1,
     proposeTimeoutMs: 5000,
