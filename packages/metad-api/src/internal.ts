@@ -61,13 +61,14 @@ export { describePathExcess, findPathExcess, type PathLimits } from './core/http
 export { MAX_PARSED_BYTES, MAX_SENT_BYTES, Transfers, type TransfersInUse } from './core/http/transfers.ts';
 export { warningHeaders } from './core/http/warning-list.ts';
 export { WriteQueue } from './core/http/write-queue.ts';
+export { describeSuspect, findSuspect, suspectOfRule } from './core/manage/commands/suspect-paths.ts';
 export { HEALTH, UP } from './core/manage/routes/node-routes.ts';
 export { REPLAYED, requestKeyOf, WRITE_HEADERS } from './core/manage/write/write.ts';
 export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
 export { createPortApp } from './core/middleware/port-app.ts';
 export { findServingProblem } from './core/read/freshness.ts';
 export { spacedBarriers } from './core/read/spaced-barriers.ts';
-export { clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';
+export { BARRIER_LEASE_MS, clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';
 export { addRoute } from './core/routing/add-route.ts';
 export type {
   PortApp,
@@ -77,7 +78,7 @@ export type {
   RequestVariables,
   Result,
 } from './core/routing/context.ts';
-export { createGuard, withdrawalBetween } from './core/routing/guard.ts';
+export { createGuard, type GuardOptions, withdrawalBetween } from './core/routing/guard.ts';
 export { checkDocument } from './core/routing/invalid.ts';
 export { parseJson } from './core/routing/json-body.ts';
 export { FEW_VALUES } from './core/routing/json-shape.ts';
@@ -96,6 +97,7 @@ export { NOT_SERVING, servingOf } from './core/serving.ts';
 // Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';
+export { findRange } from './core/view/ranges.ts';
 export { readMetaData } from './features/boot-files/files/meta-data.ts';
 export { bootWarningsByFile } from './features/boot-files/warnings.ts';
 export type { GatewayStream } from './features/gateways/requests/stream-exchange.ts';

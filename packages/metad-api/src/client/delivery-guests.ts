@@ -10,7 +10,7 @@ import { isList, isRecord } from './documents.ts';
  * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
  * - `noBootFiles`: the guest requests boot files, its host has none, and it is served nothing else.
  * - `unregistered`: the guest has lost its mapping and rules, and has no host.
- * - `unavailable`: status 503, as from a node that has had no leader for longer than the network's `maxLag`.
+ * - `unavailable`: status 503, as from a node that is stale, or further behind than the network's `maxLag`.
  * - `overloaded`: status 429.
  */
 export const REFUSAL_CAUSES = [
@@ -67,6 +67,8 @@ export interface GuestCounts {
   readonly truncated: boolean;
   /** The members that have not responded. Their guests are missing from the counts. */
   readonly silent: readonly UnresponsiveNode[];
+  /** Describes up to 10 stored rules that a write would refuse as misspelled, if the caller may read rules. */
+  readonly misspelledRules?: readonly string[];
 }
 
 export function isGuestCounts(found: unknown): found is GuestCounts {

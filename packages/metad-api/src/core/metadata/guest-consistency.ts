@@ -12,6 +12,7 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { readNamedVersions } from './named-versions.ts';
 import type { PendingResponse } from './pending-response.ts';
+import { isLongPollOrStream } from './request-kinds.ts';
 
 interface ConsistencyParts {
   readonly feed: ChangeFeed;
@@ -26,7 +27,7 @@ interface ConsistencyParts {
  * Prevents a lagging node from misleading its guests: see docs/consistency.md.
  * - A response is never older than a version that the request specifies. This guarantee has no fallback.
  * - The node passes a read barrier before it serves a boot file, and before it reports that a client is unknown. If the
- *   barrier fails, the node falls back to its local state, and marks the response as stale.
+ *   barrier fails, the node falls back to its local state if `StaleGuard` allows that, and marks the response as stale.
  */
 export class GuestConsistency {
   readonly #parts: ConsistencyParts;
@@ -55,7 +56,8 @@ export class GuestConsistency {
    * the barrier only after a 404, because looking up the caller would slow down every cached read.
    */
   needsBarrierAtAdmission(response: PendingResponse, caller: Caller): boolean {
-    if (caller.refusal !== undefined && caller.refusal.reason !== 'notFound') return false;
+    // A lagging node may not know yet that the sender is a proxy of its network.
+    if (caller.refusal && caller.refusal.reason !== 'notFound' && caller.namedBy !== 'networks') return false;
     if (caller.client === null) return lacksBarrier(response) && !isLongPoll(response);
     if (caller.refusal !== undefined) return lacksBarrier(response);
     const { method } = response.request;
@@ -83,14 +85,16 @@ export class GuestConsistency {
   /**
    * Waits until this node is as fresh as the request demands, and has each version that the request specifies. Returns
    * a problem, or null on success. A version that does not exist in the cluster is accepted, unless it is a
-   * `min_version`. Such a client comes from another cluster, and must get the current state.
+   * `min_version`, or the `X-Metad-Version` of a plain read. Such a client comes from another cluster, and must get the
+   * current state.
    */
   async ensure(response: PendingResponse, atMostMs?: number): Promise<Problem | null> {
     const { feed, freshness, barriers, catchUp } = this.#parts;
     const { request, query } = response;
     const { newest } = readNamedVersions(request, query);
     const reach = async (): Promise<Problem | null> => {
-      const problem = await freshness.ensure(request, query, 'local');
+      const minVersionHeader = isLongPollOrStream(request, query) ? '' : request.header('x-metad-version');
+      const problem = await freshness.ensure(request, query, 'local', minVersionHeader);
       if (problem !== null) return problem;
       response.followOwner();
       if (response.isLinearizable) response.barrier = 'passed';

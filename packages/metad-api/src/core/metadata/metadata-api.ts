@@ -27,6 +27,7 @@ import {
   readPreviousVersion,
   readSwitch,
   readTimeoutMs,
+  readVersion,
   wantsPresentState,
 } from '../http/query-options.ts';
 import { refusesStale } from '../http/stale.ts';
@@ -36,7 +37,7 @@ import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import type { Freshness } from '../read/freshness.ts';
+import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
@@ -180,6 +181,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
     const held = this.#parts.boots?.holdUnregistered(response, caller);
     if (held) return this.#unwrap(held, form);
+    // A load balancer's health check needs no client, so it works whether or not the load balancer is trusted.
+    if (isRead && response.path === FAVICON && caller.via === 'connection' && caller.refusal)
+      return this.#problem(NOT_FOUND, form);
     // `NOT_FOUND` means that a proxy has specified an unknown instance. A long poll or a stream may stay open until
     // that instance is registered.
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))
@@ -250,7 +254,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const isOutdated = answer.version !== this.#parts.feed.version;
       return isOutdated ? this.#reader.readForGuest(question, response.request) : answer;
     }
-    return consistency.passBarrier(response).then((refusal) => {
+    return this.#admission.checkAfter(consistency.passBarrier(response), response).then((refusal) => {
       const problem = this.#freshness.findProblem() ?? refusal;
       return problem === null ? this.#read(question, response) : this.#problem(problem, question.form);
     });
@@ -274,7 +278,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
         return this.#wait(read, query);
       this.#parts.onIgnoredWait?.(read.client, ignored);
     }
-    const refusal = await this.#parts.consistency.ensure(read.response);
+    return await this.#answerAfterCheck(this.#parts.consistency.ensure(read.response), read);
+  }
+
+  async #answerAfterCheck(wait: FreshnessResult, read: Read): Promise<Answer> {
+    const refusal = await this.#admission.checkAfter(wait, read.response);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
@@ -333,8 +341,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // A gateway may insert `prev_version`, so only the base tells what a client that applies patches has.
     const seen = response.copy === null ? since : response.copy.waitsFrom(since);
     // The client has nothing to wait from, or the cluster has no such version.
-    if (seen === null ? response.copy !== null && !isMistaken : seen > feed.version)
-      return this.#answerIfNew(read);
+    const newest = Math.max(seen ?? 0, readVersion(request.header('x-metad-version') ?? null) ?? 0);
+    if ((seen === null && response.copy !== null && !isMistaken) || newest > feed.version)
+      return this.#answerAfterCheck(null, read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);
     const hasNothing = isMistaken || wantsPresentState(query) || versionHeader === '0';
@@ -390,10 +399,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     read.stopWatchingClient?.();
     read.stopWatchingStaleness?.();
     this.#parts.waits.giveBack(read.share);
-    const { response, client } = read;
+    const { response } = read;
     if (response.copy !== null) response.copy.unchangedUntil = unchangedUntil;
     try {
-      const check = end === 'gone' ? null : this.#freshness.admit(response.request, client);
+      const check = end === 'gone' ? null : this.#admission.checkAgain(response);
       if (check === null) this.#finishWait(read, end, null);
       else
         Promise.resolve(check)
@@ -406,7 +415,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
   #finishWait(read: HeldRead, end: WaitEnd, problem: Problem | null): void {
     const { response, freshness } = read;
-    if (problem !== null) response.send(this.#problem(problem, PLAIN_TEXT));
+    if (problem !== null) response.send(this.#problemAfterWait(problem, PLAIN_TEXT));
     else if (freshness === null) response.send(this.#answerAfter(end, read));
     else response.send(this.#answerFresh(end, read, freshness));
   }
@@ -426,8 +435,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (problem !== null) return this.#problemAfterWait(problem, read.form);
     const { consistency } = this.#parts;
     if (!consistency.isBoot(read.response)) return this.#answerIfNew(read);
-    return consistency
-      .passBarrier(read.response)
+    return this.#admission
+      .checkAfter(consistency.passBarrier(read.response), read.response)
       .then((refusal) =>
         refusal ? this.#problemAfterWait(refusal, read.form) : this.#answerAfter(end, read),
       );
