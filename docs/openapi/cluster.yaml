@@ -200,6 +200,11 @@ components:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+        old_data:
+          type: array
+          items:
+            type: string
+          description: Up to 10 folders in the data directory in which a replacement or a restore has left data. An erase does not change them. Omitted if there are none
         rewrite:
           type:
             - string

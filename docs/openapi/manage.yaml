@@ -2127,6 +2127,11 @@ components:
               - node
               - reason
           description: The cluster members that did not respond to the query
+        misspelledRules:
+          type: array
+          items:
+            type: string
+          description: Describes up to 10 stored rules that a write would refuse as misspelled. Absent if there are none, or if the caller may not read rules
       required:
         - networks
         - truncated
@@ -2943,6 +2948,11 @@ components:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+        old_data:
+          type: array
+          items:
+            type: string
+          description: Up to 10 folders in the data directory in which a replacement or a restore has left data. An erase does not change them. Omitted if there are none
         rewrite:
           type:
             - string
@@ -3788,6 +3798,11 @@ components:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+        old_data:
+          type: array
+          items:
+            type: string
+          description: Up to 10 folders in the data directory in which a replacement or a restore has left data. An erase does not change them. Omitted if there are none
         rewrite:
           type:
             - string
@@ -11982,6 +11997,9 @@ paths:
                     $ref: "#/components/schemas/Operation"
                   minItems: 1
                   maxItems: 1000
+                literal:
+                  type: boolean
+                  description: If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled
               required:
                 - do
               additionalProperties: false
@@ -12131,6 +12149,9 @@ paths:
                     $ref: "#/components/schemas/Operation"
                   minItems: 1
                   maxItems: 1000
+                literal:
+                  type: boolean
+                  description: If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled
               required:
                 - do
               additionalProperties: false

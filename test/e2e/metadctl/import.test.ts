@@ -168,7 +168,7 @@ test('misspelled rules are imported with a warning, listed by the health check, 
   await once(source, 'listening');
   const cause = 'the path "/key*" has a literal "*"';
   const found = { code: 0, output: expect.stringContaining(cause) };
-  expect(await run(`metad 127.0.0.1:${Object(source.address()).port}`)).toMatchObject(found);
+  expect(await run(`metad 127.0.0.1:${Object(source.address()).port} --merge`)).toMatchObject(found);
   const ctl = (...args: string[]) => metadctl(...args, ...cluster.endpoints(1));
   expect(await ctl('check', 'health')).toMatchObject(found);
 
