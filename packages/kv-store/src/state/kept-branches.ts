@@ -61,11 +61,11 @@ export class KeptBranches {
     return this.#seeks(version, tree).some((seek) => seek(path) === path || seek(from)?.startsWith(from));
   }
 
-  /** All names of these kinds that the version changed. No statement stays open, so the caller may pause. */
-  *names(version: Version, kinds: readonly ChangeKind[]): Generator<ChangedName> {
-    for (const kind of kinds)
+  /** The changed names that have one of these kinds and prefixes. No statement stays open, so the caller may pause. */
+  *names(version: Version, prefixes: readonly ChangedName[]): Generator<ChangedName> {
+    for (const [kind, prefix] of prefixes)
       for (const seek of this.#seeks(version, kind))
-        for (let name = seek(''); name !== undefined; name = seek(`${name}\0`)) yield [kind, name];
+        for (let name = seek(prefix); name?.startsWith(prefix); name = seek(`${name}\0`)) yield [kind, name];
   }
 
   /** The records that the version changed. Only hosts and profiles have their earlier text. */

@@ -1,5 +1,5 @@
 import type { HistoryChange, HistoryEntry, Version } from '@metad/kv-store';
-import { RECORD_KINDS, type StateView, VERSION_STEP } from '@metad/kv-store/internal';
+import { type StateView, VERSION_STEP } from '@metad/kv-store/internal';
 import { advised, type Checked, ok, type Refused, refuse } from '../../core/http/problem.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
@@ -137,7 +137,7 @@ function* dropKnownResults(
 }
 
 /** Whether a version without old values may have changed the scope. Its names, or the data for its undo, can rule that out. */
-function* mayConcern(
+export function* mayConcern(
   view: StateView,
   { version, isUndoable }: HistoryEntry,
   scope: RequestedScope,
@@ -146,7 +146,7 @@ function* mayConcern(
   const [names, kept] = [view.effects().names(version), view.kept()];
   if (names === null && (!isUndoable || scope.branches.some((path) => kept.hasAt(version, 'data', path))))
     return true;
-  for (const [kind, path] of names ?? kept.names(version, [...RECORD_KINDS, 'rules', 'mapping'])) {
+  for (const [kind, path] of names ?? kept.names(version, scope.prefixes)) {
     if (scope.covers({ kind, path, before: null })) return true;
     if (meter.shouldYieldAfter(QUERY_COST)) yield;
   }

@@ -3,21 +3,22 @@ import { clientAt, isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/int
 import { type Checked, ok } from '../../core/http/problem.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import { mayConcern } from './change-page.ts';
 import {
   ChangeList,
   charactersIn,
   costOf,
   entriesWithUndoable,
-  type HistoryScope,
   isRepair,
   isSameDocument,
   PastValues,
   presentDocument,
   priorDocument,
 } from './changes.ts';
+import type { RequestedScope } from './history-scope.ts';
 
 interface HistoryQuery {
-  readonly scope: HistoryScope;
+  readonly scope: RequestedScope;
   /** Only versions before this one are listed. Null for all. */
   readonly before: Version | null;
   readonly limit: number;
@@ -53,6 +54,7 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   for (const entry of entriesWithUndoable(view)) {
     const hasUnknownChanges = entry.changes === null && entry.version <= newest;
     if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (hasUnknownChanges && !(yield* mayConcern(view, entry, scope, meter))) continue;
     // Versions of other authors are added without being listed. The values that they replaced are the results of older
     // changes that are listed.
     const isByOtherAuthor = !entry.author.toLowerCase().includes(query.author);
@@ -68,7 +70,7 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
 /** Collects the entries of a page. Entries must be added from the newest to the oldest, from the current version on. */
 class HistoryPage {
   readonly #newest: Version;
-  readonly #scope: HistoryScope;
+  readonly #scope: RequestedScope;
   readonly #limit: number;
   readonly #branches: HistoryQuery['branches'];
   readonly #entries: HistoryEntry[] = [];

@@ -5,6 +5,7 @@ import {
   isAtOrBelow,
   isFileAtOrBelow,
   profileNameOf,
+  RECORD_KINDS,
   ROOT,
   segmentsOf,
 } from '@metad/kv-store/internal';
@@ -31,6 +32,8 @@ export interface RequestedScope extends HistoryScope {
   readonly key: string;
   /** The branches of the data that it covers. */
   readonly branches: readonly string[];
+  /** Every other change that it covers has one of these kinds, and a path with that prefix. */
+  readonly prefixes: readonly (readonly [HistoryChange['kind'], string])[];
 }
 
 const TREE_OF: Readonly<Record<HistoryChange['kind'], Tree>> = {
@@ -62,7 +65,12 @@ export function readScope(
   const stored = wantedTree === null || path === ROOT ? ok(ROOT) : locate(wantedTree, path, treeKinds);
   if (stored.type === 'problem') return stored;
   const readable = allows(identity, 'read', path) ? [path] : (identity.scopes.read ?? []);
+  const prefixes = [...RECORD_KINDS, 'rules' as const, 'mapping' as const]
+    .filter((kind) => wantedTree === null || TREE_OF[kind] === wantedTree)
+    .map((kind) => [kind, stored.value === ROOT ? '' : stored.value] as const);
   return ok({
+    // The names of the profiles' files are paths.
+    prefixes: tree === undefined || tree === 'profile' ? [...prefixes, ['file', ROOT]] : prefixes,
     branches: (tree ?? 'data') === 'data' ? readable.filter((one) => isAtOrBelow(one, path)) : [],
     key: JSON.stringify([tree, wantedTree, stored.value, identity.scopes]),
     covers: (change) => {

@@ -19,6 +19,42 @@ const HOSTS = Object.fromEntries(
   ]),
 );
 
+test('a version that is too large for the history is listed only for what it changed', async () => {
+  const node = new TestNode();
+  await node.write('PUT', '/v1/data/big', HOSTS);
+  const deleted = await node.write('POST', '/v1/batch', {
+    do: [
+      { delete: '/v1/data/big' },
+      { put: '/v1/hosts/web', value: { addresses: ['10.9.0.1'] } },
+      { put: '/v1/profiles/base', value: { cloudInit: { 'user-data': '#!/bin/sh' } } },
+    ],
+  });
+  const lists = async (target: string) => {
+    const { changes } = (await read(node, `/v1/history${target}`)) as { changes: { version: number }[] };
+    return changes.some(({ version }) => version === deleted);
+  };
+  const changed = [
+    '',
+    '/big',
+    '/big/host-7',
+    '/web?tree=host',
+    '/10.9.0.1?tree=mapping',
+    '/profiles/base',
+    '/base?tree=profile',
+  ];
+  for (const target of changed) expect(await lists(target), target).toBe(true);
+  const unchanged = [
+    '/bi',
+    '/other',
+    '/big/none',
+    '/we?tree=host',
+    '/10.9.0.2?tree=mapping',
+    '?tree=range',
+    '/b?tree=profile',
+  ];
+  for (const target of unchanged) expect(await lists(target), target).toBe(false);
+});
+
 describe('POST /v1/undo', () => {
   test('restores a deletion that is too large for the history, and can be undone itself', async () => {
     const node = new TestNode();
