@@ -175,7 +175,7 @@ test('only the changed lines of a mapping become keys', () => {
     ['/role', '/web'],
   ]);
   expect(changedKeys(mapping, mappingText({ mapping }))).toEqual({ keys: [], fault: null });
-  expect(changedKeys(mapping, 'a/nested=/odd,/name\n role=/site,/db').keys).toEqual([
+  expect(changedKeys(mapping, 'a/nested=/odd,/name\n role = /site , /db').keys).toEqual([
     ['/gone', null],
     ['/role', ['/site', '/db']],
   ]);

@@ -70,6 +70,58 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.sees('db-1.shop.internal');
   });
 
+  test('sends no deletion after Cancel, and refuses changes at once without a quorum', async () => {
+    const { tab } = stage;
+    await tab.go('#/data/sites/fra');
+    await tab.button('Delete').click();
+    // The proxy holds the request until the browser has canceled it, and then drops it.
+    const [arrived, canceled] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    proxy.beforeWrite = () => {
+      arrived.resolve();
+      return new Promise(() => undefined);
+    };
+    tab.page.on('requestfailed', (request) => request.url().endsWith('/v1/batch') && canceled.resolve());
+    await tab.button('Delete 3 values').click();
+    await arrived.promise;
+    await tab.button('Cancel').click();
+    await tab.sees('The change is not sent again, but it may have been applied.');
+    await canceled.promise;
+    const sent = tab.urls.length;
+
+    await cluster.kill9(2, 3);
+    await tab.sees('This node has no quorum');
+    const refusal = tab.page.getByText('Nothing was saved, because this node has no quorum.');
+    await tab.button('Delete').click();
+    await refusal.waitFor();
+    await tab.button('Cancel').click();
+    await tab.button('Edit').click();
+    await tab.field('YAML').fill('dns: 10.0.0.3');
+    await tab.button('Review changes').click();
+    await tab.button('Save').click();
+    await refusal.waitFor();
+    await tab.go('#/cluster');
+    await tab.button('Invite a learner').click();
+    await tab.button('Create the invitation').click();
+    await refusal.waitFor();
+    await tab.button('Cancel').click();
+    expect(tab.urls.slice(sent).filter((url) => url.endsWith('/v1/batch'))).toEqual([]);
+  });
+
+  test('says that a deletion is too large to be undone', async () => {
+    const { ports } = await cluster.add(7, '--max_undo_size', '1MiB');
+    await cluster.start(7);
+    const values = Array.from({ length: 2000 }, (_, i) => [`key-${i}`, 'x'.repeat(1000)]);
+    await cluster.client([7]).data.merge('/big', Object.fromEntries(values));
+    const direct = await stage.openTab(`http://127.0.0.1:${ports.manage}`);
+    await direct.go('#/data/big');
+    await direct.button('Delete').click();
+    await direct.dialog.getByText('This change cannot be undone').waitFor();
+    await direct.button('Delete the whole branch').click();
+    await direct.sees("It can't be undone.");
+    await direct.sees('the History tab shows whether you can undo');
+    await cluster.kill9(7);
+  });
+
   test('needs no token on an open port, warns of that, says how to fill an empty cluster, and shows no health of a dead node', async () => {
     const { ports } = await cluster.add(9, '--cluster_token', TOKEN);
     await cluster.start(9);
@@ -77,8 +129,9 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     const direct = await stage.openTab(`http://127.0.0.1:${ports.manage}`);
     await direct.go('#/cluster');
     await direct.sees('To repair it, set manage_token_file.');
-    await direct.go('#/hosts');
-    await direct.sees('There are no hosts yet');
+    await direct.go('#/guests');
+    await direct.link('Add the first host').click();
+    await direct.field('Addresses').waitFor();
     await direct.go('#/data');
     await direct.sees('There are no data yet');
     await direct.button('dark').click();

@@ -41,6 +41,17 @@ describe("the console's words", () => {
     expect(warningsIn(warned)).toEqual(['plain', expected]);
   });
 
+  test.for([
+    ['"maxLag": expected null, or 0 to 86400 seconds', 'Maximum lag: expected 0 to 86400 seconds'],
+    [
+      'enrollChoices[0]: expected the name of a profile',
+      'Profiles by tag, item 1: expected the name of a profile',
+    ],
+    ['"removeAfter": expected a duration, or null', 'Removal after: expected a duration'],
+  ] as const)('use the label of the form for %s', ([cause, expected]) => {
+    expect(errorText(new MetadError('invalid', `invalid json: ${cause}`))).toBe(expected);
+  });
+
   test('name the members of a record, and leave a path alone', () => {
     const differences = differencesIn(
       [{ kind: 'data', path: '/session of x', before: null, after: '1' }],

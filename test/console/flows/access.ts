@@ -91,7 +91,7 @@ export function accessFlows(stage: Stage): void {
     const changes = reader.page
       .locator('main')
       .locator('button, a')
-      .filter({ hasText: /^(Add|Edit|Remove|Reset|Make|New|Delete|Undo|Invite|Revoke)\b/ });
+      .filter({ hasText: /^(Add|Edit|Remove|Make|New|Delete|Undo|Invite|Revoke)\b/ });
     for (const [fragment, last] of [
       ['#/guests', reader.rows('Unknown addresses')],
       ['#/hosts', reader.rows('Hosts')],
@@ -156,11 +156,19 @@ export function accessFlows(stage: Stage): void {
     await tab.page.getByRole('list', { name: 'Results' }).getByText('/nodes/masked/password').waitFor();
     await tab.region('Values').getByRole('button').waitFor();
     expect(await tab.page.content()).not.toContain('hunter');
+    await tab.button('Edit').click();
+    await tab.button('Review changes').waitFor();
+    expect(await tab.field('YAML').count()).toBe(0);
+    await tab.button('Show the value').click();
+    expect(await tab.field('YAML').inputValue()).toContain('hunter-1');
     await client.profiles.put('masked', secret);
     await tab.go('#/profiles/masked');
     await tab.region('user-data').getByRole('button', { name: 'Show the value' }).waitFor();
     await tab.region('Values').getByText('password').waitFor();
     expect(await tab.page.content()).not.toContain('hunter');
+    await tab.button('Edit user-data').click();
+    await tab.page.getByRole('form').getByRole('button', { name: 'Show the value' }).waitFor();
+    expect(await tab.field('user-data').count()).toBe(0);
     await client.profiles.delete('masked');
   });
 }

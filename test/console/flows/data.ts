@@ -122,4 +122,35 @@ export function dataFlows(stage: Stage): void {
     await tab.go('#/data/100%');
     await tab.sees('This link leads nowhere');
   });
+
+  test('refuses a new name that exists, and updates search results after an edit', async () => {
+    const { tab } = stage;
+    await tab.go('#/data/roles/db');
+    await tab.button('New').click();
+    await tab.field('Name').fill('port ');
+    await tab.button('Continue').click();
+    await tab.sees('This name exists.');
+    await tab.button('Cancel').click();
+    await tab.field('Search data').fill('max_conn');
+    const results = tab.page.getByRole('list', { name: 'Results' }).getByRole('link');
+    await results.filter({ hasText: '400' }).click();
+    await tab.region('Stored value').waitFor();
+    await tab.button('Edit').click();
+    await tab.field('Value').fill('800');
+    await tab.button('Review changes').click();
+    await tab.submit('Save');
+    await results.filter({ hasText: '800' }).waitFor();
+  });
+
+  test('reviews a deletion again after a conflict', async () => {
+    const { client, proxy, tab } = stage;
+    await tab.go('#/data/sites/fra');
+    await tab.button('Delete').click();
+    proxy.beforeWrite = () => client.data.merge('/sites/fra/added', 'later');
+    await tab.button('Delete 3 values').click();
+    await tab.button('Review again').click();
+    await tab.dialog.getByText('/sites/fra/added').waitFor();
+    await tab.submit('Delete 4 values');
+    await tab.sees('There is nothing at this path');
+  });
 }

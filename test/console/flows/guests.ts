@@ -127,7 +127,10 @@ export function guestFlows(stage: Stage): void {
     await client.networks.put('topaz', { ...settings, session: 'required', reports: false });
     expect(await askAll()).toEqual([401, 401, 401, 401, 401]);
     await tab.go('#/guests');
-    await tab.page.getByRole('list', { name: 'All hosts by state' }).getByText('refused').click();
+    await tab.page
+      .getByRole('list', { name: 'All hosts by state' })
+      .getByText('refused', { exact: true })
+      .click();
     await offers(required, own);
     for (const { version } of [own, rules]) await client.undo(version);
     await client.networks.put('topaz', settings);

@@ -109,4 +109,29 @@ export function historyFlows(stage: Stage): void {
     await tab.sees('This version changed more than the list shows.');
     await tab.dialog.getByText('/roles/db/port').waitFor();
   });
+
+  test('lists a large deletion only for the paths that it changed', async () => {
+    const { client, tab } = stage;
+    const values = Array.from({ length: 6000 }, (_, i) => [`key-${i}`, 'x'.repeat(200)]);
+    await client.data.merge('/big', Object.fromEntries(values));
+    const { version } = await client.data.delete('/big');
+    const later = await client.data.merge('/roles/db/port', '1');
+    await tab.go('#/history?kind=data&name=/big');
+    await tab.button(`Undo version ${version}`).waitFor();
+    await tab.sees('changed too much to list');
+    await tab.go('#/history?kind=data&name=/roles');
+    await tab.button(`Undo version ${later.version}`).waitFor();
+    expect(await tab.link(`Version ${version}`).count()).toBe(0);
+  });
+
+  test("undoes the removal of a host from the host's page, without a warning of other changes", async () => {
+    const { client, tab } = stage;
+    const { version } = await client.hosts.delete('web-1');
+    await tab.go('#/history?kind=host&name=web-1');
+    await tab.button(`Undo version ${version}`).click();
+    await tab.sees('This reverts the following change');
+    expect(await tab.page.getByText('changed more than the list shows').count()).toBe(0);
+    await tab.submit('Undo');
+    expect(await client.hosts.get('web-1')).toMatchObject({ found: true });
+  });
 }

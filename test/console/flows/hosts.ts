@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Stage, TOKEN } from '../stage.ts';
-import { RED } from '../tab.ts';
+import { PATIENT, RED } from '../tab.ts';
 
 /** The life of a host. */
 export function hostFlows(stage: Stage): void {
@@ -171,12 +171,8 @@ export function hostFlows(stage: Stage): void {
     const ruled = await client.hosts.patch('ended', { rules: [{ path: '/nodes/ended', mode: 1 }] });
     await client.data.merge('/unrelated', 'x');
     await tab.go('#/hosts/ended');
-    // Older ones may follow: a version with too many changes to list is in the history of every path below them.
-    const newest = tab
-      .region('History')
-      .locator('li:nth-child(-n + 2)')
-      .getByRole('link', { name: /^Version/ });
-    await tab.shows(newest, [`Version ${ruled.version}`, `Version ${added.version}`]);
+    const versions = tab.region('History').getByRole('link', { name: /^Version/ });
+    await tab.shows(versions, [`Version ${ruled.version}`, `Version ${added.version}`]);
     await tab.button('Remove host').click();
     await tab.field('Remove its data at /nodes/ended, too').check();
     await tab.dialog.getByText('/nodes/ended/key').waitFor();
@@ -221,5 +217,24 @@ export function hostFlows(stage: Stage): void {
       ['10.0.0.22', '10.0.0.23'],
       { node: '/nodes/db-1', cluster: '/clusters/mine', site: '/sites/fra' },
     ]);
+  });
+
+  test('makes a host of an address in a range, which then sees no less and no more', async () => {
+    const { client, tab } = stage;
+    const rules = [
+      { path: '/roles/web', mode: 1 },
+      { path: '/roles/web/secret', mode: 0 },
+    ] as const;
+    await client.ranges.put('10.0.9.0/24', { mapping: { role: '/roles/web' }, rules });
+    await tab.go('#/clients/10.0.9.5');
+    await tab.link('Make it a host').click();
+    await expect.poll(() => tab.field('More keys in /self').inputValue(), PATIENT).toBe('role=/roles/web\n');
+    await tab.field('Name').fill('ranged');
+    await tab.field('Addresses').fill('10.0.9.5 10.0.8.5');
+    await tab.button('Review changes').click();
+    await tab.shows(tab.dialog.getByText('no longer gets'), [expect.stringContaining('range 10.0.8.0/24')]);
+    await tab.submit('Add the host');
+    const self = await client.preview({ ip: '10.0.9.5', path: '/self' });
+    expect(self).toEqual(expect.objectContaining({ value: { role: { port: '8443', workers: '16' } } }));
   });
 }

@@ -15,7 +15,7 @@ export function networkFlows(stage: Stage): void {
     await tab.field('An unregistered guest waits for its boot files').check();
     await tab.expectAccessible();
     await tab.button('Review changes').click();
-    await tab.sees('expected an IP address');
+    await tab.sees(/^Proxies, item \d: expected an IP address/);
     await tab.button('Cancel').click();
     await tab.field('Proxies').fill('10.50.9.1');
     await client.networks.put('plum', { maxLag: 30, proxies: ['10.50.9.2'] });
@@ -23,14 +23,14 @@ export function networkFlows(stage: Stage): void {
     await tab.sees('Somebody else has changed the same settings');
     await tab.submit('Save');
     await tab.shows(tab.rows('Networks').filter({ hasText: 'plum' }), [
-      'plum 1 host 0 10.50.9.1 default on off 30 s wait EditReset',
+      'plum 1 host 0 10.50.9.1 default on off 30 s wait EditRemove',
     ]);
     await tab.button('Add a network').click();
     await tab.field('Name').fill('plum');
     await tab.button('Review changes').click();
     await tab.sees('This network has settings already.');
     await tab.button('Cancel').click();
-    await tab.button('Reset plum').click();
+    await tab.button('Remove plum').click();
     await tab.dialog.getByText('maximum lag of network plum').waitFor();
     await tab.submit('Remove the settings');
     expect(await client.networks.get('plum')).toMatchObject({ found: false });

@@ -115,4 +115,15 @@ export function profileFlows(stage: Stage): void {
     const forAdmins = /^(Undo|Edit user-data|Add a file|Remove)/;
     expect(await tab.page.getByRole('button', { name: forAdmins }).count()).toBe(0);
   });
+
+  test('keeps the tenant that somebody else sets while the form is open', async () => {
+    const { client, tab } = stage;
+    await client.profiles.put('shared', {});
+    await tab.go('#/profiles/shared');
+    await tab.button('Edit profile').click();
+    await client.profiles.put('shared', { tenant: 'acme' });
+    await tab.page.getByLabel(/^Merge:/).check();
+    await save('Save');
+    expect(await client.profiles.get('shared')).toMatchObject({ value: { tenant: 'acme', merge: true } });
+  });
 }

@@ -35,7 +35,10 @@ export function ruleFlows(stage: Stage): void {
     await tab.button('Edit rules').click();
     await tab.field('Path of a new rule').fill('/roles/db/port');
     await tab.button('Allow').click();
-    await tab.field('Path of a new rule').fill('/roles/web/secret');
+    await tab.field('Path of a new rule').fill('/self/config/secret');
+    await tab.sees('Rules apply to the data, not to /self.');
+    expect(await tab.button('Allow').isDisabled()).toBe(true);
+    await tab.field('Path of a new rule').fill(' /roles/web/secret ');
     await tab.button('Forbid').click();
     await tab.shows(tab.page.getByRole('list', { name: 'Gains' }), ['/roles/db/port']);
     await tab.shows(tab.page.getByRole('list', { name: 'Loses' }), ['/roles/web/secret']);

@@ -84,7 +84,7 @@ function departureDifferences(changes: readonly Change[], records: readonly Reco
   });
 }
 
-function addressesOf(host: JsonValue | undefined): readonly string[] {
+export function addressesOf(host: JsonValue | undefined): readonly string[] {
   return allAddressesOf({ addresses: [], ...Object(host) });
 }
 

@@ -28,7 +28,9 @@ export function changedKeys(
   const keysByOldLine = new Map(
     [...mapping].map((key) => [mappingText({ mapping: new Map([key]) }).trim(), key[0]]),
   );
-  const lines = [...new Set(linesIn(text))];
+  // A stored name may end in a space, so only new lines lose the spaces around their separators.
+  const trimmed = (line: string) => line.replace(/\s*=\s*/, '=').replace(/\s*,\s*(?=\/)/g, ',');
+  const lines = [...new Set(linesIn(text).map((line) => (keysByOldLine.has(line) ? line : trimmed(line))))];
   const added = lines.filter((line) => !keysByOldLine.has(line));
   const invalid = added.find((line) => parseKey(line) === null);
   if (invalid !== undefined)

@@ -14,6 +14,7 @@ import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
 import { isKind, useSession } from '../state/session.ts';
+import { NO_QUORUM } from '../state/use-change.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
@@ -49,7 +50,7 @@ interface Props {
   /** More inputs to show in the dialog, such as a checkbox. */
   readonly children?: ComponentChildren;
   /** Called after a successful write. */
-  readonly onDone: () => void;
+  readonly onDone: (result: WriteResult) => void;
   readonly onClose: () => void;
 }
 
@@ -59,14 +60,15 @@ interface Props {
  * warnings and refusals. Then it sends exactly that plan.
  */
 export function Review({ title, words, isRemoval, plan, choices = '', children, onDone, onClose }: Props) {
-  const { client } = useSession();
+  const { client, contact } = useSession();
   // Counts the clicks on "Review again". Each click computes a new plan.
   const [round, setRound] = useState(0);
   const key = `${round} ${choices}`;
   const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
   const write = useWrite(key);
   const send = async () => {
-    if (planned.value !== undefined && (await write.send(words[1], planned.value.send))) onDone();
+    const result = planned.value && (await write.send(words[1], planned.value.send));
+    if (result) onDone(result);
   };
   const reviewAgain = (): void => {
     write.clear();
@@ -99,7 +101,7 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
         </>
       }
     >
-      <Loaded read={planned}>
+      <Loaded read={contact === 'alone' ? { ...planned, error: NO_QUORUM } : planned}>
         {({ differences, warnings, preview }) => (
           <>
             {differences.length === 0 ? (
@@ -133,7 +135,6 @@ async function previewPlan(planOf: Props['plan'], context: PlanContext) {
     warnings: [
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
       ...(preview.truncated ? ['This write has more changes than the preview lists.'] : []),
-      ...(preview.undo === false ? ['This change is too large to be undone.'] : []),
     ],
     preview,
     send: 'batch' in plan ? (options: WriteOptions) => client.batch(plan.batch, options) : plan.send,

@@ -7,6 +7,7 @@ import { Badge, Card, Dialog, Table } from '../parts/layout.tsx';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
 import { Block, count, shortened, Text } from '../parts/text.tsx';
 import { isKind, useSession } from '../state/session.ts';
+import { useChange } from '../state/use-change.ts';
 import { useRead } from '../state/use-read.ts';
 
 const MAX_FIELD_CHARACTERS = 40;
@@ -29,12 +30,13 @@ export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
     everyMs: REFRESH_MS,
     keepsLast: true,
   });
+  const change = useChange();
   const refresh = (): void => setChanges((last) => last + 1);
   const revoke = (id: string): void => {
     if (!confirm(`Revoke the invitation ${id}? Learners that have already joined with it remain members.`))
       return;
     setError(null);
-    client.cluster.revokeInvitation(id).then(refresh, setError);
+    change((signal) => client.cluster.revokeInvitation(id, { signal })).then(refresh, setError);
   };
   const invite = (
     <button type="button" onClick={() => setInviting(true)}>
@@ -102,6 +104,7 @@ function Row({ invitation, onRevoke }: { readonly invitation: Invitation; readon
 
 function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onClose', () => void>>) {
   const { client } = useSession();
+  const change = useChange();
   const [form, setForm] = useState(DEFAULT_FORM);
   const [state, setState] = useState<{ isBusy?: true; error?: unknown; created?: NewInvitation }>({});
   const bind = (part: 'uses' | 'expires' | 'removeAfter') => ({
@@ -118,8 +121,7 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
       expires: limitIn(form.expires),
       removeAfter: limitIn(form.removeAfter),
     };
-    void client.cluster
-      .invite({ ...form, ...limits })
+    void change((signal) => client.cluster.invite({ ...form, ...limits }, { signal }))
       .then(
         (created) => setState({ created }),
         (error: unknown) => setState({ error }),

@@ -38,7 +38,7 @@ export interface Content {
 export async function readContent(
   client: MetadManageClient,
   path: string,
-  options: ReadOptions,
+  options: Partial<ReadOptions>,
 ): Promise<Content> {
   const { leaves, isComplete, version } = await client.data.firstLeaves(path, {
     ...options,

@@ -8,6 +8,7 @@ import { TextArea } from '../parts/fields.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
 import { findLengthError } from '../parts/limits.ts';
 import { Failure, messageOf, Notice } from '../parts/notice.tsx';
+import { Secret } from '../parts/secret.tsx';
 import { count, shortened } from '../parts/text.tsx';
 import { mayDiscard } from '../state/drafts.ts';
 import { mayAccess } from '../state/scopes.ts';
@@ -149,16 +150,18 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
                 onChange={(next) => onChange({ ...draft, format: next })}
               />
             )}
-            <TextArea
-              area={area}
-              keepsCarriageReturns={format === 'Value'}
-              class="source"
-              aria-label={format}
-              rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
-              value={text}
-              onInput={(next) => onChange({ ...draft, text: next })}
-              onKeyDown={onReviewKey(() => setReview(parse()))}
-            />
+            <Secret of={path}>
+              <TextArea
+                area={area}
+                keepsCarriageReturns={format === 'Value'}
+                class="source"
+                aria-label={format}
+                rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
+                value={text}
+                onInput={(next) => onChange({ ...draft, text: next })}
+                onKeyDown={onReviewKey(() => setReview(parse()))}
+              />
+            </Secret>
             {base.values.size === 0 && format === 'Value' && YAML_START.test(text) && (
               <Notice tone="warn" title="This looks like YAML, and would be stored as one value">
                 <button type="button" onClick={() => onChange({ ...draft, format: 'YAML' })}>

@@ -1,26 +1,26 @@
 import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
+import { findUncovered } from '../../shared/hidden-values.ts';
 import { deletionOf, differencesOf } from '../../shared/values.ts';
-import { Reach } from '../delivery/reach.tsx';
+import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
+import { CurrentReaders } from '../delivery/reach.tsx';
 import { Readers } from '../delivery/readers.tsx';
 import { Rollout } from '../delivery/rollout.tsx';
 import { HistoryList } from '../history/history-list.tsx';
 import { Copy, Switch, submitting } from '../parts/controls.tsx';
-import { Differences } from '../parts/differences.tsx';
 import { Field } from '../parts/fields.tsx';
 import { Dialog, Table } from '../parts/layout.tsx';
 import { MAX_PATH_CHARACTERS } from '../parts/limits.ts';
-import { Empty, Failure, Forbidden, Loaded, Notice } from '../parts/notice.tsx';
+import { Empty, Forbidden, Loaded, messageOf } from '../parts/notice.tsx';
 import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { useWrite } from '../state/use-write.ts';
 import { type Content, readContent } from './content.ts';
 import { type Draft, draftOf, Editor } from './editor.tsx';
-import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values.tsx';
+import { withUncovered } from './uncovered-values.tsx';
 
 const TABS = ['Content', 'Readers', 'History'] as const;
 /**
@@ -54,7 +54,7 @@ function ReadablePath({ path }: { readonly path: string }) {
   const { client, scopes } = useSession();
   const [tab, setTab] = useState<(typeof TABS)[number]>('Content');
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
-  const [deleting, setDeleting] = useState<Content | null>(null);
+  const [isDeleting, setDeleting] = useState(false);
   // The version of the last write from this panel.
   const [saved, setSaved] = useState<number | null>(null);
   const [isNaming, setNaming] = useState(false);
@@ -78,7 +78,7 @@ function ReadablePath({ path }: { readonly path: string }) {
             </button>
           )}
           {offersChanges && content.values.size > 0 && path !== ROOT && (
-            <button type="button" class="bad" onClick={() => setDeleting(content)}>
+            <button type="button" class="bad" onClick={() => setDeleting(true)}>
               Delete
             </button>
           )}
@@ -113,7 +113,24 @@ function ReadablePath({ path }: { readonly path: string }) {
           )}
         </Loaded>
       )}
-      {deleting && <DeleteDialog content={deleting} onDeleted={setSaved} onClose={() => setDeleting(null)} />}
+      {isDeleting && (
+        <Review
+          title={`Delete ${shortened(path)}?`}
+          words={[
+            `Delete ${content?.isComplete ? count(content.values.size, 'value') : 'the whole branch'}`,
+            'Deleted',
+          ]}
+          isRemoval
+          plan={(context) => planDeletion(path, context)}
+          onDone={({ version }) => {
+            setDeleting(false);
+            setSaved(version);
+          }}
+          onClose={() => setDeleting(false)}
+        >
+          <CurrentReaders path={path} />
+        </Review>
+      )}
       {isNaming && <NameDialog branch={path} onClose={() => setNaming(false)} />}
     </>
   );
@@ -152,7 +169,7 @@ function StoredValues({
         <p>
           {path === ROOT
             ? 'Add a value with the New button, or with metadctl put.'
-            : 'If the path was deleted, you can undo the deletion in the History tab.'}
+            : 'If the path was deleted, the History tab shows whether you can undo the deletion.'}
         </p>
         {onCreate && (
           <button type="button" class="primary" onClick={onCreate}>
@@ -198,67 +215,37 @@ function StoredValues({
   );
 }
 
-/** Confirms the deletion of a path. The write fails if the path has changed since `content` was read. */
-function DeleteDialog({
-  content,
-  onDeleted,
-  onClose,
-}: {
-  readonly content: Content;
-  readonly onDeleted: (version: number) => void;
-  readonly onClose: () => void;
-}) {
-  const { client } = useSession();
-  const { path, values, isComplete, version } = content;
+/** Plans to delete a path, and the hidden values that this would uncover. */
+async function planDeletion(path: string, { client, signal }: PlanContext): Promise<Plan> {
+  const { values, isComplete, version } = await readContent(client, path, { signal });
   const removed = differencesOf({ path, before: values, after: new Map() });
-  const uncovered = useUncovered(content, removed);
-  const batch =
-    uncovered.value && withUncovered({ if: [{ path, version }], do: [deletionOf(path)] }, uncovered.value);
-  const write = useWrite([path, version]);
-  const remove = async () => {
-    const result = batch && (await write.send('Deleted', (options) => client.batch(batch, options)));
-    if (!result) return;
-    onClose();
-    onDeleted(result.version);
+  const uncovered = await findUncovered(client, { roots: [path], values, version }, removed, { signal });
+  const hidden = uncovered.differences;
+  return {
+    differences: [...hidden, ...removed],
+    warnings: [
+      ...(isComplete ? [] : ['The whole branch will be deleted, including values that are not listed here']),
+      ...(hidden.length > 0 ? [`This also deletes ${count(hidden.length, 'hidden value')}`] : []),
+      ...uncovered.warnings,
+    ],
+    batch: withUncovered({ if: [{ path, version }], do: [deletionOf(path)] }, uncovered),
   };
-  return (
-    <Dialog
-      title={`Delete ${shortened(path)}?`}
-      choices={<Failure error={write.error} />}
-      onClose={onClose}
-      actions={
-        <button type="button" class="danger" disabled={write.isBusy || !batch} onClick={() => void remove()}>
-          Delete {isComplete ? count(values.size, 'value') : 'the whole branch'}
-        </button>
-      }
-    >
-      {batch && <Reach batch={batch} differences={removed} path={path} />}
-      {!isComplete && (
-        <Notice
-          tone="warn"
-          title={`The branch has more than these ${count(values.size, 'value')}. The whole branch will be deleted.`}
-        />
-      )}
-      <Differences of={removed} first={12} />
-      <UncoveredValues read={uncovered} />
-    </Dialog>
-  );
 }
 
 /** Asks for the name of a new path below `branch`, then opens the editor there. It writes nothing. */
 function NameDialog({ branch, onClose }: { readonly branch: string; readonly onClose: () => void }) {
   const { client } = useSession();
   const [name, setName] = useState('');
-  const path = joinPath(branch, canonicalPath(name));
+  const path = joinPath(branch, canonicalPath(name.trim()));
+  const [refused, setRefused] = useState<{ path: string; fault: string } | null>(null);
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
-  const begin = (): void => {
-    // If the path exists, the editor shows its content as a conflict with this empty draft.
-    setDraft(
-      draft ??
-        draftOf({ path, values: new Map(), isComplete: true, isEditable: true, version: client.version }),
-    );
+  const begin = async () => {
+    const content = await readContent(client, path, { consistency: 'local' });
+    if (content.values.size > 0) throw new Error('This name exists. Choose another name, or edit that path');
+    setDraft(draft ?? draftOf(content));
     navigate(LINKS.data(path));
   };
+  const refuse = (error: unknown) => setRefused({ path, fault: messageOf(error) });
   return (
     <Dialog
       title={`New in ${shortened(branch)}`}
@@ -269,10 +256,11 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
         </button>
       }
     >
-      <form id="new-name" onSubmit={submitting(begin)}>
+      <form id="new-name" onSubmit={submitting(() => begin().catch(refuse))}>
         <Field
           label="Name"
           hint="A slash creates nested branches, as in web/port."
+          fault={refused?.path === path ? refused.fault : null}
           limit={MAX_PATH_CHARACTERS}
           value={name}
           onInput={setName}

@@ -1,12 +1,12 @@
 import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { MetadManageClient } from '@metad/metad-api/client';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { Empty, Failure } from '../parts/notice.tsx';
 import { count, Text } from '../parts/text.tsx';
 import { useMasking } from '../state/mask.ts';
 import { LINKS } from '../state/route.ts';
-import { useSession } from '../state/session.ts';
-import type { ReadOptions } from '../state/use-read.ts';
+import { pause, useSession } from '../state/session.ts';
+import { type Read, type ReadOptions, useRead } from '../state/use-read.ts';
 
 const MAX_MATCHES = 100;
 /** A search may read all data, so it waits for a pause in the typing. */
@@ -50,39 +50,27 @@ async function* matchesOf(
   }
 }
 
-/**
- * Runs a search, and returns the matches that have arrived so far. It does not follow changes of the data, because each
- * change would restart the search.
- */
+/** Runs a search, and returns the matches that have arrived so far. After a change of the data, it searches again. */
 export function useSearch(query: string, roots: readonly string[]): Search {
   const { client } = useSession();
-  const [search, setSearch] = useState<Search>({ query, matches: [], isDone: false });
-  useEffect(() => {
-    if (query === '') return undefined;
-    const leaving = new AbortController();
-    const run = async () => {
+  const [partial, setPartial] = useState<Pick<Search, 'query' | 'matches'>>({ query, matches: [] });
+  const { value, error, isOutdated }: Read<readonly Match[]> = useRead(
+    query,
+    async (options) => {
       let matches: readonly Match[] = [];
-      try {
-        for await (const match of matchesOf(client, query, roots, {
-          signal: leaving.signal,
-          consistency: 'local',
-        })) {
-          matches = [...matches, match];
-          if (matches.length === MAX_MATCHES) break;
-          setSearch({ query, matches, isDone: false });
-        }
-        setSearch({ query, matches, isDone: true });
-      } catch (error) {
-        if (!leaving.signal.aborted) setSearch({ query, matches, isDone: true, error });
+      if (query === '') return matches;
+      if (isOutdated) await pause(TYPING_MS);
+      for await (const match of matchesOf(client, query, roots, options)) {
+        matches = [...matches, match];
+        if (matches.length === MAX_MATCHES) break;
+        if (isOutdated) setPartial({ query, matches });
       }
-    };
-    const timer = setTimeout(() => void run(), TYPING_MS);
-    return () => {
-      clearTimeout(timer);
-      leaving.abort();
-    };
-  }, [query, client]);
-  return search.query === query ? search : { query, matches: [], isDone: false };
+      return matches;
+    },
+    { isCostly: true },
+  );
+  const matches = value ?? (partial.query === query ? partial.matches : []);
+  return { query, matches, isDone: !isOutdated, error };
 }
 
 /** The list of search results, which replaces the tree while there is a query. */

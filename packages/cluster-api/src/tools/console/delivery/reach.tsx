@@ -24,20 +24,13 @@ export function Reach({
   readonly path?: string;
 }) {
   const { client, scopes } = useSession();
-  const maySeeReach = maySeeHosts(scopes);
   // The conditions are left out: they change with each version, and the write itself checks them.
-  const { value, error } = useRead(
+  const { value: preview, error } = useRead(
     JSON.stringify(batch.do),
-    async ({ signal }) => ({
-      preview: await client.dryRun.batch({ do: batch.do }, { signal, reach: maySeeReach }),
-      readers:
-        maySeeReach && path !== undefined
-          ? await client.audience.readersPage(path, { signal, pageSize: MAX_NAMED })
-          : null,
-    }),
+    ({ signal }) => client.dryRun.batch({ do: batch.do }, { signal, reach: maySeeHosts(scopes) }),
     ONCE,
   );
-  if (value === undefined)
+  if (preview === undefined)
     return (
       <p class={error === undefined ? 'reach muted' : 'reach warn'} role="status">
         {error === undefined
@@ -45,27 +38,37 @@ export function Reach({
           : `The preview failed: ${messageOf(error)}`}
       </p>
     );
-  const { preview, readers } = value;
-  const distinctReaders = [
-    ...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one])),
-  ];
   return (
     <>
       <WriteImpact preview={preview} differences={differences}>
-        {distinctReaders.length > 0 && (
-          <p>
-            Current readers of <Text of={path ?? ''} />:{' '}
-            {distinctReaders.map(([name, reader], i) => (
-              <span key={name}>
-                {i > 0 && ', '}
-                <MachineLink of={reader} />
-              </span>
-            ))}
-            {readers?.cursor ? ' and more.' : '.'}
-          </p>
-        )}
+        {path !== undefined && <CurrentReaders path={path} />}
       </WriteImpact>
       <Warnings of={warningsIn(preview)} />
     </>
+  );
+}
+
+/** Lists the first readers of a path, if the token may see them. */
+export function CurrentReaders({ path }: { readonly path: string }) {
+  const { client, scopes } = useSession();
+  const { value: readers } = useRead(
+    path,
+    async (options) =>
+      maySeeHosts(scopes) ? client.audience.readersPage(path, { ...options, pageSize: MAX_NAMED }) : null,
+    ONCE,
+  );
+  const distinct = [...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one]))];
+  if (distinct.length === 0) return null;
+  return (
+    <p>
+      Current readers of <Text of={path} />:{' '}
+      {distinct.map(([name, reader], i) => (
+        <span key={name}>
+          {i > 0 && ', '}
+          <MachineLink of={reader} />
+        </span>
+      ))}
+      {readers?.cursor ? ' and more.' : '.'}
+    </p>
   );
 }

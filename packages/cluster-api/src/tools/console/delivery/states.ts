@@ -7,7 +7,7 @@ import type { Tone } from '../parts/layout.tsx';
 /** The colour of each state, and a text that follows a number of hosts. */
 export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonly meaning: string }>> = {
   served: { tone: 'good', meaning: 'got a response in the last 10 minutes' },
-  refused: { tone: 'bad', meaning: 'got an error on the most recent read' },
+  refused: { tone: 'bad', meaning: 'were refused in the last 10 minutes, and not served since' },
   silent: { tone: 'plain', meaning: 'sent no request in the last 10 minutes' },
   failed: { tone: 'warn', meaning: 'could not apply a change' },
 };

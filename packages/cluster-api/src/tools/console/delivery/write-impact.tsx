@@ -58,6 +58,11 @@ export function WriteImpact({
           <strong>{`${reach?.refusedExact ? '' : 'At least '}${count(refused, 'guest')} would be refused.`}</strong>
         </p>
       )}
+      {preview?.undo === false && (
+        <p class="bad">
+          <strong>This change cannot be undone, because the cluster cannot keep so many old values.</strong>
+        </p>
+      )}
       {gains && <p>{gains}</p>}
       {losses && <p>{losses}</p>}
       {children}

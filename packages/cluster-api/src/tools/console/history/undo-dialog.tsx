@@ -2,7 +2,7 @@ import { ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { describeChangedBranches } from '../../shared/differences.ts';
-import { undoDifferences } from '../../shared/previews.ts';
+import { addressesOf, undoDifferences } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Check } from '../parts/controls.tsx';
@@ -11,6 +11,7 @@ import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, messageOf, Notice, Warnings } from '../parts/notice.tsx';
 import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
+import { NO_QUORUM } from '../state/use-change.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
@@ -31,7 +32,7 @@ export function UndoDialog({
   readonly entry: HistoryEntry;
   readonly onClose: () => void;
 }) {
-  const { client, scopes } = useSession();
+  const { client, scopes, contact } = useSession();
   const { version } = listed;
   const [overrides, setOverrides] = useState<{ overwrite?: boolean; expose?: boolean }>({});
   const read = useRead(
@@ -97,7 +98,7 @@ export function UndoDialog({
         </button>
       }
     >
-      <Loaded read={read}>
+      <Loaded read={contact === 'alone' ? { ...read, error: NO_QUORUM } : read}>
         {({ entry, preview }) => {
           if (isKind(refusal, 'preconditionFailed'))
             return (
@@ -137,7 +138,16 @@ export function UndoDialog({
   );
 }
 
-/** Counts the changes of a version. Infinite if they were too large to be kept. */
+/**
+ * Counts the changes of a version. Infinite if they were too large to be kept. The mappings and rules of a changed
+ * host are part of that host's change.
+ */
 function countChanges({ changed, records = [] }: HistoryEntry): number {
-  return changed === null ? Number.POSITIVE_INFINITY : changed.length + records.length;
+  if (changed === null) return Number.POSITIVE_INFINITY;
+  const hosts = records.filter(({ kind }) => kind === 'host');
+  const addresses = new Set(hosts.flatMap(({ before, after }) => [before, after].flatMap(addressesOf)));
+  const others = changed.filter(
+    ({ kind, path }) => kind === 'data' || !addresses.has(path.split('/').find(Boolean) ?? ''),
+  );
+  return others.length + records.length;
 }

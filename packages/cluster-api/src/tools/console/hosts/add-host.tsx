@@ -1,12 +1,13 @@
 import { bootPathOf } from '@metad/kv-store/internal/host-model';
 import { canonicalPath } from '@metad/kv-store/internal/path';
+import type { MetadManageClient } from '@metad/metad-api/client';
 import { type HostMemberChanges, type HostMembers, mapMembers } from '@metad/metad-api/internal/host-members';
-import { grantDifferences, NO_GRANT } from '../../shared/grant.ts';
+import { grantDifferences, grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
-import { changedKeys, MAPPING_HINT } from '../changes/mapping-text.ts';
+import { changedKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
 import { Review } from '../changes/review.tsx';
 import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Check } from '../parts/controls.tsx';
@@ -20,19 +21,20 @@ import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { hasScope, mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { useRead } from '../state/use-read.ts';
+import { ONCE, type ReadOptions, useRead } from '../state/use-read.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
 import { initialGrantOf, planHost } from './host-plans.ts';
 import { PROFILES_FIELD } from './profile-plans.ts';
+import { findRulePathFault } from './rule-effect.ts';
 
-const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
+const BLANK = { name: '', addresses: '', like: '', forbidden: '', userData: '' };
 /**
  * The unsaved form. `like` specifies a host to copy. Until the user types a tenant or profiles, the form shows those of
- * the copied host.
+ * the copied host. Likewise, it shows the keys of the range that serves the linked address.
  */
 type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<
-    Record<keyof HostMembers | 'profiles', string>
+    Record<keyof HostMembers | 'profiles' | 'keys', string>
   >;
 
 type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', string>>;
@@ -49,6 +51,12 @@ export function AddHostPage(given: AddHostParameters) {
       {hasScope(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs='the scope "rules"' />}
     </>
   );
+}
+
+async function readRangeOf(client: MetadManageClient, address: string, options: ReadOptions) {
+  const range = address && (await client.explain({ ip: address, limit: 1 }, options)).range;
+  const state = range ? await client.ranges.get(range, options) : null;
+  return state?.found ? state.value : null;
 }
 
 function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostParameters) {
@@ -69,8 +77,15 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
   const name = form.name.trim();
   const { userData, takesOver = false } = form;
   const added = wordsIn(form.addresses);
-  const { keys, fault } = changedKeys(NO_GRANT.mapping, form.keys);
   const like = form.like.trim();
+  const rangeRead = useRead(address, (options) => readRangeOf(client, address, options), ONCE);
+  const range = like === '' ? (rangeRead.value ?? null) : null;
+  // The key `node` always leads to the host's own data.
+  const mapping = new Map(
+    [...grantOf(range ?? { mapping: {}, rules: null }).mapping].filter(([key]) => key !== '/node'),
+  );
+  const keysText = form.keys ?? mappingText({ mapping });
+  const { keys, fault } = changedKeys(mapping, keysText);
   const { value: original } = useRead(like, async (options) => {
     if (like === '' || like.length > MAX_NAME_CHARACTERS) return null;
     const { items } = await client.hosts.page({ ...options, prefix: like, pageSize: 1 });
@@ -103,6 +118,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
     .flatMap((line) => line.trim() || []);
   const newHost = {
     like,
+    range,
     members: mapMembers((_, member) => texts[member]?.trim() || undefined) as HostMemberChanges,
     forbiddenPaths: paths.map(canonicalPath),
   };
@@ -141,7 +157,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
       <FormCard
         title="The new host"
         isChanged={draft !== null}
-        isComplete={name !== '' && added.length > 0}
+        isComplete={name !== '' && added.length > 0 && !rangeRead.isOutdated}
         review={review}
         onDiscard={() => leave(LINKS.hosts())}
       >
@@ -190,17 +206,18 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
         <MappingField
           label="More keys in /self"
           placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}
-          hint={`Optional. ${MAPPING_HINT}`}
+          hint={`${range ? `The host keeps these keys and the rules of the range ${range.range}.` : 'Optional.'} ${MAPPING_HINT}`}
           fault={fault}
           rows={3}
-          {...bind('keys')}
+          value={keysText}
+          onInput={(text) => setDraft({ ...form, keys: text })}
         />
         <PathCompletion text={form.forbidden}>
           <Field
             label="Forbidden paths"
             placeholder="/roles/web/secret"
             hint="Optional. One on each line."
-            fault={paths.every((path) => path.startsWith('/')) ? null : 'A path must start with /.'}
+            fault={paths.map(findRulePathFault).find(Boolean) ?? null}
             rows={2}
             limit={MAX_LIST_CHARACTERS}
             {...bind('forbidden')}
@@ -217,7 +234,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
                 name,
                 NO_GRANT,
                 withProfileKey(
-                  editGrant(initialGrantOf(name, original ?? null), {
+                  editGrant(initialGrantOf(name, original ?? null, range), {
                     path: keys,
                     forbid: newHost.forbiddenPaths,
                   }),

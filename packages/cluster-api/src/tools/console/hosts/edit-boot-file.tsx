@@ -5,6 +5,7 @@ import { Review } from '../changes/review.tsx';
 import { describeOwner, MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Select } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
+import { Secret } from '../parts/secret.tsx';
 import { shortened } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { type FileEdit, planFile } from './boot-plans.ts';
@@ -59,15 +60,17 @@ export function FileEditor({
           />
         </div>
       )}
-      <Field
-        label={file}
-        hint="The file is stored exactly as you enter it."
-        rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
-        keepsCarriageReturns
-        limit={MAX_FILE_CHARACTERS}
-        value={text}
-        onInput={(next) => onChange({ ...draft, text: next })}
-      />
+      <Secret of={owner}>
+        <Field
+          label={file}
+          hint="The file is stored exactly as you enter it."
+          rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
+          keepsCarriageReturns
+          limit={MAX_FILE_CHARACTERS}
+          value={text}
+          onInput={(next) => onChange({ ...draft, text: next })}
+        />
+      </Secret>
     </FormCard>
   );
 }

@@ -6,7 +6,7 @@ import {
   MAX_HOST_PROFILES,
   networkNameOf,
 } from '@metad/kv-store/internal/host-model';
-import type { ManagedHost } from '@metad/metad-api/client';
+import type { ManagedHost, ManagedRange } from '@metad/metad-api/client';
 import type { HostMemberChanges } from '@metad/metad-api/internal/host-members';
 import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../shared/grant.ts';
 import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
@@ -48,6 +48,8 @@ export interface HostWhenOpened {
 export interface NewHostOptions {
   /** The name of the template: the host whose mapping, rules and session mode are copied. Empty for none. */
   readonly like: string;
+  /** The range whose mapping and rules the host keeps, unless it has a template. */
+  readonly range: ManagedRange | null;
   readonly members: HostMemberChanges;
   /** The paths of the data that the host must not read. Each gets a forbidding rule. */
   readonly forbiddenPaths: readonly string[];
@@ -105,13 +107,15 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const isNew = change.whenOpened === null;
   const before = await (isNew ? readHost : readExisting)(name, context);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
-  const { owners, alreadyOwned } = await readOwners(change, context);
+  const { owners, alreadyOwned, ranges } = await readOwners(change, context);
   const template = newHost?.like ? await readHost(newHost.like, context) : null;
   if (template?.record === null)
     throw new Error(`There is no host ${newHost?.like} to copy the settings from`);
   const edit = (grant: Grant) =>
     editGrant(grant, { path: mappingEdits, forbid: newHost?.forbiddenPaths ?? [] });
-  const initialGrant = isNew ? initialGrantOf(name, template?.record ?? null) : undefined;
+  const initialGrant = isNew
+    ? initialGrantOf(name, template?.record ?? null, newHost?.range ?? null)
+    : undefined;
   // An address that the user has only spelt differently is both removed and added in the form. It stays.
   const removed = before.addressGrants.filter(
     ({ address }) => change.removed.includes(address) && !alreadyOwned.has(address),
@@ -147,6 +151,9 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const bare = isBare ? [{ name, addresses: [...owners.keys()] }] : [];
   const warnings = [
     ...(await warningsOfEmptyBoot(bare, 'enter its user-data in the form', context)),
+    ...[...ranges]
+      .filter((range) => range !== newHost?.range?.range || 'node' in newHost.range.mapping)
+      .map((range) => `An address of this host no longer gets everything that the range ${range} provides.`),
     ...conflictWarnings(change, before, addressGrants),
     ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(grantsDiffer(addressGrants) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
@@ -171,12 +178,17 @@ async function haveFiles(profiles: readonly string[], { client, signal }: PlanCo
 
 /**
  * Returns the grant with which a new host starts: a copy of the grant of the host `template`, or else the default. The
- * default maps the key `node` to `/nodes/NAME`, and has one rule, which allows that path.
+ * default maps the key `node` to `/nodes/NAME`, and has one rule, which allows that path. A host that leaves a `range`
+ * gets that key in addition to the grant of the range.
  */
-export function initialGrantOf(name: string, template: ManagedHost | null): Grant {
-  return template === null
-    ? fromStored(defaultGrantWithRule(name))
-    : copyGrant(grantOf(template), { original: template.name, name });
+export function initialGrantOf(
+  name: string,
+  template: ManagedHost | null,
+  range: ManagedRange | null,
+): Grant {
+  if (template !== null) return copyGrant(grantOf(template), { original: template.name, name });
+  const own = fromStored(defaultGrantWithRule(name));
+  return range === null ? own : editGrant(grantOf(range), { path: [...own.mapping] });
 }
 
 /**
@@ -207,17 +219,19 @@ function conflictWarnings(
 /**
  * Reads the present owner of each added address. `owners` has every address that is new to this host, in the cluster's
  * spelling; the owner of a free address is an empty `Host`. `alreadyOwned` has the addresses that this host has already.
- * Throws if an address is taken, unless the user allows a takeover.
+ * `ranges` has the ranges that serve the new addresses now. Throws if an address is taken, unless the user allows a takeover.
  */
 async function readOwners({ name, added, takesOver }: HostEdit, context: PlanContext) {
   if (added.length > MAX_HOST_ADDRESSES)
     throw new Error(`A host can have at most ${MAX_HOST_ADDRESSES} addresses`);
   const [owners, alreadyOwned] = [new Map<string, Host>(), new Set<string>()];
+  const ranges = new Set<string>();
   for (const typed of added) {
-    const { ip: address, host } = await context.client.explain(
-      { ip: typed, limit: 1 },
-      { signal: context.signal },
-    );
+    const {
+      ip: address,
+      host,
+      range,
+    } = await context.client.explain({ ip: typed, limit: 1 }, { signal: context.signal });
     if (host === name) {
       alreadyOwned.add(address);
       continue;
@@ -228,8 +242,9 @@ async function readOwners({ name, added, takesOver }: HostEdit, context: PlanCon
         `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or select the option to take addresses from their present owners`,
       );
     owners.set(address, owner);
+    if (range !== null) ranges.add(range);
   }
-  return { owners, alreadyOwned };
+  return { owners, alreadyOwned, ranges };
 }
 
 const MAX_NAMED_READERS = 5;

@@ -7,8 +7,8 @@ import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 export interface ProfileDraft {
   readonly isNew: boolean;
   readonly name: string;
-  readonly tenant: string;
-  /** Absent until the user changes it. */
+  /** Absent until the user changes it, like `merge`, so that a colleague's change stays. */
+  readonly tenant?: string | undefined;
   readonly merge?: boolean | undefined;
 }
 

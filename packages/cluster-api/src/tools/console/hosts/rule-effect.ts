@@ -6,6 +6,7 @@ import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rule
 import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, targetsOf } from '../../shared/grant.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
+import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
 // The logic of the rules editor: the preview of what new rules show and hide, and the merge of concurrent edits. A
@@ -13,6 +14,13 @@ import type { ReadOptions } from '../state/use-read.ts';
 
 /** The most branches that the preview checks. Each takes one request. */
 const MAX_BRANCHES = 20;
+
+/** Returns why a typed path is not suitable for a rule, or null. */
+export function findRulePathFault(path: string): string | null {
+  if (!path.startsWith('/')) return 'A path must start with /.';
+  if (!isAtOrBelow(path, '/self')) return findLengthError(path, MAX_PATH_CHARACTERS);
+  return 'Rules apply to the data, not to /self. Enter the path to which the mapping leads, such as /nodes/NAME/key for /self/node/key.';
+}
 
 /** The grant of an address before and after an edit, and the profiles of its host. */
 export interface RuleChange {

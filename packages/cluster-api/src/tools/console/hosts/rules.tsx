@@ -15,7 +15,6 @@ import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
-import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
 import { PathCompletion } from '../parts/path-hints.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
@@ -25,7 +24,7 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
 import { hasDifferingAddresses } from './addresses.ts';
-import { mergeRules, type RuleChange, readEffect } from './rule-effect.ts';
+import { findRulePathFault, mergeRules, type RuleChange, readEffect } from './rule-effect.ts';
 
 interface Draft {
   /** The host's rules when the user began to edit, or at the last merge. */
@@ -142,11 +141,12 @@ function Editor({
   setDraft,
 }: RulesEditing & { readonly draft: Draft; readonly address: string | undefined }) {
   const { client } = useSession();
-  const { base, rules, typed } = draft;
+  const { base, rules } = draft;
+  const typed = draft.typed.trim();
   const write = useWrite([rules, version]);
   const after = { ...grant, rules };
-  const lengthError = findLengthError(typed, MAX_PATH_CHARACTERS);
-  const hasValidPath = typed.startsWith('/') && lengthError === null;
+  const pathFault = findRulePathFault(typed);
+  const hasValidPath = pathFault === null;
   const input = useRef<HTMLInputElement>(null);
   const change = (parts: Partial<Draft>): void => {
     write.clear();
@@ -202,7 +202,7 @@ function Editor({
             ref={input}
             aria-label="Path of a new rule"
             placeholder="/roles/web/secret"
-            value={typed}
+            value={draft.typed}
             onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
             {...VERBATIM}
           />
@@ -258,9 +258,8 @@ function Editor({
       <footer class="actions in-view">
         <span class="muted grow">
           {typed !== '' &&
-            (hasValidPath
-              ? 'You have entered a path without a rule. Allow or forbid that path before you save.'
-              : (lengthError ?? 'A path must start with /.'))}
+            (pathFault ??
+              'You have entered a path without a rule. Allow or forbid that path before you save.')}
         </span>
         <button type="button" onClick={() => mayDiscard(!isUnchanged || typed !== '') && setDraft(null)}>
           {isUnchanged ? 'Close' : 'Discard'}

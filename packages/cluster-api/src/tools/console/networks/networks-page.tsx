@@ -69,11 +69,11 @@ export function NetworksPage() {
       <button
         type="button"
         class="bad"
-        aria-label={`Reset ${name}`}
+        aria-label={`Remove ${name}`}
         disabled={!settings}
         onClick={() => setClearing(name)}
       >
-        Reset
+        Remove
       </button>
     </td>
   );

@@ -25,7 +25,8 @@ export function ProfileEditor({
   const { scopes } = useSession();
   const { isNew, merge } = draft;
   const merges = present?.merge ?? false;
-  const [name, tenant] = [draft.name.trim(), draft.tenant.trim()];
+  const [name, tenant] = [draft.name.trim(), draft.tenant?.trim()];
+  const presentTenant = present?.tenant ?? '';
   const review = (close: () => void) => (
     <Review
       title={`${isNew ? 'Add' : 'Change'} ${name}?`}
@@ -41,7 +42,9 @@ export function ProfileEditor({
   return (
     <FormCard
       title={isNew ? 'The new profile' : 'Edit the profile'}
-      isChanged={isNew ? name !== '' : tenant !== (present?.tenant ?? '') || (merge ?? merges) !== merges}
+      isChanged={
+        isNew ? name !== '' : (tenant ?? presentTenant) !== presentTenant || (merge ?? merges) !== merges
+      }
       review={review}
       onDiscard={() => onChange(null)}
     >
@@ -59,7 +62,7 @@ export function ProfileEditor({
         label="Tenant"
         hint="Optional. You get a warning if you give this profile to a host of another tenant."
         limit={MAX_NAME_CHARACTERS}
-        value={draft.tenant}
+        value={draft.tenant ?? presentTenant}
         onInput={(text) => onChange({ ...draft, tenant: text })}
       />
       {scopes.admin === true && (

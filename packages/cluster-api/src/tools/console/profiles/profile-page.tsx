@@ -33,11 +33,7 @@ export function ProfilePage({ name }: { readonly name: string }) {
   const isAdmin = scopes.admin === true;
   const actions = profile !== null && hasScope(scopes, 'rules') && (
     <>
-      <button
-        type="button"
-        disabled={draft !== null}
-        onClick={() => setDraft({ isNew: false, name, tenant: profile.tenant ?? '' })}
-      >
+      <button type="button" disabled={draft !== null} onClick={() => setDraft({ isNew: false, name })}>
         Edit profile
       </button>
       {(isAdmin || profile.files.length === 0) && (

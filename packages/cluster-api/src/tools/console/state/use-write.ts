@@ -2,6 +2,7 @@ import type { WriteOptions, WriteResult } from '@metad/metad-api/client';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { isKind, useSession } from './session.ts';
 import { announce } from './toast.ts';
+import { useChange } from './use-change.ts';
 import { warningsIn } from './wording.ts';
 
 export interface Write {
@@ -23,6 +24,7 @@ export interface Write {
  */
 export function useWrite(request: unknown): Write {
   const { session } = useSession();
+  const change = useChange();
   const [state, setState] = useState<{ isBusy: boolean; error: unknown }>({ isBusy: false, error: null });
   // The last write while its outcome is unknown, with its idempotency key.
   const pendingWrite = useRef<{ readonly request: string; readonly key: string } | null>(null);
@@ -32,7 +34,7 @@ export function useWrite(request: unknown): Write {
     pendingWrite.current = { request: text, key };
     setState({ isBusy: true, error: null });
     try {
-      const result = await write({ idempotencyKey: key });
+      const result = await change((signal) => write({ idempotencyKey: key, signal }));
       const { version, isFinal } = result;
       pendingWrite.current = null;
       setState({ isBusy: false, error: null });
@@ -44,7 +46,9 @@ export function useWrite(request: unknown): Write {
       return result;
     } catch (error) {
       if (!isKind(error, 'unknownOutcome') && !isKind(error, 'unavailable')) pendingWrite.current = null;
-      setState({ isBusy: false, error });
+      // An earlier attempt may have been applied, even if this one has saved nothing.
+      const isStillUnknown = isKind(error, 'unavailable') && isKind(state.error, 'unknownOutcome');
+      setState({ isBusy: false, error: isStillUnknown ? state.error : error });
       return null;
     } finally {
       session.noteChange();

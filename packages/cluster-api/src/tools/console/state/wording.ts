@@ -27,15 +27,26 @@ const FIELD_LABELS = new Map<string, string>([
   ...HOST_MEMBERS.map(([name, { heading }]) => [name, heading.toLowerCase()] as const),
   ['macs', 'MAC addresses'],
   ['enrolled', 'enrolled VM'],
+  ['removeAfter', 'removal after'],
+  ['uses', 'learners'],
   ...NETWORK_SETTINGS.map(([name, { term, heading }]) => [name, term ?? heading.toLowerCase()] as const),
 ]);
 
 export function errorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const details = detailsOf(error);
-  if (details === null) return error.message;
+  if (details === null) return withFormLabel(error.message);
   const { parameter = '', ...withoutParameter } = details;
-  return textOf(TYPED_PARAMETERS.has(parameter) ? withoutParameter : details, REMEDIES);
+  return withFormLabel(textOf(TYPED_PARAMETERS.has(parameter) ? withoutParameter : details, REMEDIES));
+}
+
+/** Rewords `invalid json: "maxLag": expected null, or …` for a user who has filled in a form, and never saw the JSON. */
+function withFormLabel(message: string): string {
+  const [, name = '', index, cause] = /^invalid json: "?(\w+)"?(?:\[(\d+)\])?: (.*)$/s.exec(message) ?? [];
+  if (cause === undefined) return message;
+  const label = (FIELD_LABELS.get(name) ?? name).replace(/^./, (first) => first.toUpperCase());
+  const item = index === undefined ? '' : `, item ${Number(index) + 1}`;
+  return `${label}${item}: ${cause.replace(/null, or |, or null/, '')}`;
 }
 
 /** The warnings of a preview or of a write. */
