@@ -27,7 +27,6 @@ const OWN_PROCESS = [
   'packages/cluster-api/test/server/peers/tcp-transport.stop.test.ts',
   'packages/kv-store/test/log/log-store.failed-sync.test.ts',
   'packages/kv-store/test/commands/feature-level.test.ts',
-  'packages/metad-api/test/features/hosts/routes/host-routes.members.test.ts',
 ];
 
 /** The settings of most test files. */

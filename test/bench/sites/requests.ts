@@ -4,14 +4,13 @@ import { FIRST_BOOTS } from '../../../packages/metad-api/test/support/cloud-init
 import { addGateways, buildFleet, GuestFleet, macOf, registerGuests } from '../../harness/guest-fleet.ts';
 import { type Request, send } from '../../harness/http.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
-import { median, until } from '../cells.mjs';
+import { median } from '../cells.mjs';
 import { etcdVersion } from '../etcd.mjs';
 import { etcd, metad } from '../failover/products.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { untilCalm } from '../fleet/gateway-site.ts';
 import { digits, printTable } from '../report.mjs';
 import { startSlowCluster } from '../slow/slow-cluster.ts';
-import { metricAt } from './stores.ts';
 
 const DISTANCE = { link: { delayMs: 150 } };
 
@@ -37,7 +36,6 @@ async function metadCosts(dir: string, passes: number, flags: string[]): Promise
   const [tls, program] = [await writeManageCertificate(dir), await buildFleet()];
   await using cluster = await startSlowCluster(metad, dir, DISTANCE, [...tls.flags, ...flags]);
   const [far] = cluster.followers;
-  await until(async () => (await metricAt(far.writePort, 'metad_feature_level')) >= 6, { what: 'level 6' });
   await registerGuests(far.writePort, 1);
   using relay = new GuestFleet(program, {
     nodes: [{ manage: far.writePort, metadata: far.readPort }],

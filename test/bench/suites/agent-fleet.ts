@@ -69,7 +69,7 @@ async function measure(
   for (const [name, step] of Object.entries(steps)) {
     const isDone = await Promise.race([step().then(() => true), sleep(STEP_LIMIT_MS, false, { ref: false })]);
     console.error(
-      `${release ?? 'metad'}, ${name}: ${isDone ? 'done' : 'given up'}`,
+      `${isPrevious ? COMPARED_RELEASE : 'metad'}, ${name}: ${isDone ? 'done' : 'given up'}`,
       Object.fromEntries(figures),
     );
     if (!isDone) break;

@@ -7,8 +7,6 @@ import { addGateways, buildFleet, GuestFleet, macOf, registerGuests } from '../.
 import type { Request } from '../../harness/http.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
-import { until } from '../cells.mjs';
-import { metricsOf } from '../cluster.mjs';
 import { etcdVersion } from '../etcd.mjs';
 import { etcd, metad, type Node } from '../failover/products.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
@@ -131,9 +129,6 @@ async function measureCase(dir: string, role: string, fault: SlowFault, scale: n
 
 async function startRelay({ nodes, leader }: SlowCluster, program: string, ca: string): Promise<GuestFleet> {
   const manage = leader.writePort;
-  await until(async () => /^metad_feature_level ([6-9]|\d\d)/m.test(await metricsOf({ manage })), {
-    what: 'feature level 6',
-  });
   await registerGuests(manage, GUESTS);
   const relay = new GuestFleet(program, {
     nodes: nodes.map((node) => ({ manage: node.writePort, metadata: node.readPort })),
