@@ -49,7 +49,10 @@ export const PACKAGE_RULES: readonly Rule[] = [
       CHAIN.flatMap((name) => sourcesIn(files, name)).flatMap(({ path, text }) =>
         text.includes('@deprecated') ? path : [],
       ),
-    refuses: eachAt('packages/kv-store/src/open.ts', '/** @deprecated Use Store. */\nexport function open() {}'),
+    refuses: eachAt(
+      'packages/kv-store/src/open.ts',
+      '/** @deprecated Use Store. */\nexport function open() {}',
+    ),
   },
 ];
 
