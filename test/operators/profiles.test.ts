@@ -41,7 +41,7 @@ test('hosts share the files and the data of profiles, and the commands say so', 
   expect(await site.must('profile set web')).toContain('Nothing to change');
 
   await site.must('host add web-2 10.0.0.2', 'host add db 10.0.0.3');
-  await site.must('host set --prefix web- --profile web --yes');
+  await site.must('host edit --prefix web- --profile web --yes');
   expect(await site.must('host list --profile web -o value')).toBe('10.0.0.1\n10.0.0.2\n');
   expect(await site.run('profile remove web')).toMatchObject({ code: 4 });
   await site.must('host edit web-1 web-2 --profile= --yes', 'profile remove web --data');
