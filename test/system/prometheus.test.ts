@@ -143,9 +143,7 @@ describe('Prometheus', () => {
     for (const id of IDS) {
       const { manage } = cluster.node(id).ports;
       const ask = `curl -sSf -H 'Authorization: Bearer ${TOKEN}' http://127.0.0.1:${manage}/metrics`;
-      // These deprecated gauges have the names of counters.
-      const current = `grep -v 'nodejs_active_[a-z]*_total'`;
-      expect(await sh(`${ask} | ${current} | promtool check metrics 2>&1`)).toBe('');
+      expect(await sh(`${ask} | promtool check metrics 2>&1`)).toBe('');
     }
     expect(promtool('test', 'rules', 'metad-alerts.test.yml')).toContain('SUCCESS');
   });

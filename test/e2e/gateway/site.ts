@@ -118,7 +118,7 @@ export class TwoHypervisorSite {
   }
 
   async mark(gateway: Gateway, word: 'off' | 'on'): Promise<void> {
-    await this.#ctl('gateway', word, gateway.name);
+    await this.#ctl('gateway', word === 'off' ? 'mute' : 'unmute', gateway.name);
     gateway.isMarkedOff = word === 'off';
   }
 

@@ -13,13 +13,13 @@ const PADDING = 'x'.repeat(500);
 
 const cluster = useCluster();
 let downloaded = 0;
-/** Counts the bytes of the responses. */
+/** Counts the bytes of the responses, except for the status, from which each command learns the node's release. */
 const proxy = http.createServer((request, response) => {
   const { url: path, method, headers } = request;
   const options = { host: '127.0.0.1', port: cluster.node(1).ports.manage, path, method, headers };
   const onward = http.request({ ...options, agent: false }, (answer) => {
     answer.on('data', (bytes: Buffer) => {
-      downloaded += bytes.length;
+      if (path !== '/v1/cluster/status') downloaded += bytes.length;
     });
     answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
   });

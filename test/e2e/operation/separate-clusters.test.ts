@@ -65,7 +65,8 @@ async function proxyOf(id: number, fails: (path: string | undefined) => boolean)
 
 test('an endpoint that has missed the comparison is compared before it gets a write', async () => {
   let statuses = 0;
-  const late = await proxyOf(2, (path) => path === '/v1/cluster/status' && ++statuses === 1);
+  // The first query checks the node's release, and the second one compares the clusters.
+  const late = await proxyOf(2, (path) => path === '/v1/cluster/status' && ++statuses <= 2);
   // It fails its probes, so the write goes to the late one, however slow that is.
   const other = await proxyOf(1, (path) => path === '/current');
   const version = await cluster.version(2);

@@ -223,14 +223,14 @@ describe('three voters', () => {
 
   test('a node without the route provides its status, health and metrics', async () => {
     const [port] = await cluster.ports(1);
-    const older = createServer(async ({ method, url = '' }, response) => {
+    const proxy = createServer(async ({ method, url = '' }, response) => {
       const { status, text } = await cluster.manage(1, 'GET', method === 'GET' ? url : '/v1/unknown');
       response.writeHead(status).end(text);
     }).listen(port, '127.0.0.1');
-    onTestFinished(() => void older.close());
-    await once(older, 'listening');
+    onTestFinished(() => void proxy.close());
+    await once(proxy, 'listening');
     const bundle = await debug(cluster, '--endpoints', `127.0.0.1:${port}`);
-    expect(bundle.output).toContain('upgrade the node');
+    expect(bundle.output).toContain('Check that this is a manage port');
     expect(bundle.filesOf(1)).toEqual(BASIC_FILES);
   });
 

@@ -150,11 +150,7 @@ test('all machines are lost, and one command restores the cluster at other addre
   expect(await site.files(...THREE)).toBe(files);
   await lab.ok('10.0.0.3', 'touch /etc/asks-for-password');
 
-  const begun = await lab.crash(
-    OPERATOR,
-    `${restore} --checksum ${checksum}`,
-    /after cluster.json .*emptied/,
-  );
+  const begun = await lab.crash(OPERATOR, `${restore} --checksum ${checksum}`, /to start 10\.0\.0\.5/);
   const { cluster } = site.record;
   expect(await site.run('metadctl cluster renew')).toEqual(refusal(/a restore is not finished/));
   expect((await site.run('metadctl check health')).output).toContain('a restore is not finished');

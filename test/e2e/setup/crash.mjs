@@ -21,9 +21,7 @@ if (CRASH_AT) {
     fs[name] = (from, to) => {
       // These two are written several times.
       const keys =
-        fs
-          .readFileSync(from, 'utf8')
-          .match(/founded_on|^ *"?cluster"?:|"(unfinished|invitation)"|"emptied": \[\n/gm) ?? [];
+        fs.readFileSync(from, 'utf8').match(/founded_on|^ *"?cluster"?:|"(unfinished|invitation)"/gm) ?? [];
       const file = `${basename(to).replace(/\.[\da-f-]{36}$|.*(?=\.backup)/, '')} ${keys.join('').replace(/[\s":]/g, '')}`;
       reach(`before ${file}`);
       real(from, to);
@@ -34,7 +32,8 @@ if (CRASH_AT) {
   childProcess.spawn = (program, args, options) => {
     // The holder of a lock has another name in each run.
     const words = args.join().replace(/[\da-f-]{36} process \d+/, '');
-    reach(`runs ${program} ${args[0]} ${hash('md5', words)}`);
+    const start = args.at(-1)?.includes('enable --now --quiet metad ') ? ` to start ${args.at(-2)}` : '';
+    reach(`runs ${program} ${args[0]} ${hash('md5', words)}${start}`);
     return spawn(program, args, options);
   };
   syncBuiltinESMExports();

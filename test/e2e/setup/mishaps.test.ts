@@ -124,7 +124,7 @@ test('a restore is abandoned as advised, without SSH to its first machine', SLOW
   await lab.crash(
     OPERATOR,
     `metadctl cluster restore first.backup 10.0.0.4 10.0.0.5 ${PACKAGE} --force --yes ${flags}`,
-    /after cluster.json .*emptied/,
+    /to start 10\.0\.0\.5/,
   );
   await lab.ok('10.0.0.4', 'echo exit 255 > /etc/forced-command');
   const abandon = /instead, run (.*)/.exec((await site.run(`metadctl cluster renew ${flags}`)).output)?.[1];
@@ -277,7 +277,7 @@ test(
     await site.lab.crash(
       OPERATOR,
       'metadctl cluster restore first.backup --force --yes',
-      /after cluster.json .*emptied/,
+      /to start 10\.0\.0\.2/,
     );
     await expectRefusal(site, 'restore --abandon', /The new cluster has started at 10\.0\.0\.1/, 2);
     const output = await site.ok('metadctl cluster restore --abandon --yes');

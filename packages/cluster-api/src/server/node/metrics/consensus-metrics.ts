@@ -94,5 +94,8 @@ export class ConsensusMetrics extends MetricRegistry {
     const help = 'Always 1; the label is the release of this node.';
     this.gauge('metad_build_info', help, ['version']).set({ version: release }, 1);
     collectDefaultMetrics({ register: this });
+    // These gauges have the names of counters, which `promtool check metrics` rejects.
+    for (const kind of ['handles', 'requests', 'resources'])
+      this.removeSingleMetric(`nodejs_active_${kind}_total`);
   }
 }

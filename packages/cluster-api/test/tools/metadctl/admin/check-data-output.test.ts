@@ -34,6 +34,9 @@ function checked(
   const comparison = { index: 7, time: '2027-01-31T09:30:00Z', trusted: null, result, nodes };
   const statusOf = (id: number): Partial<ClusterStatus> => ({
     id,
+    release: '0.11.0',
+    damage: null,
+    stuck_threads: [],
     state: ['Leader', 'Follower', 'Follower'][id - 1] ?? 'Learner',
     membership_config: { membership: { configs: [[1, 2, 3]], nodes: byId(() => ({ addr: '' })) } },
     links: byId(() => true),

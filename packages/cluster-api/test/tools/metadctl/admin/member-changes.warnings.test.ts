@@ -16,6 +16,9 @@ function statusOf(id: number, leader: number | null, missed: readonly number[]):
   const others = IDS.filter((other) => other !== id);
   return {
     id,
+    release: '0.11.0',
+    damage: null,
+    stuck_threads: [],
     state: id === leader ? 'Leader' : 'Follower',
     current_leader: leader,
     membership_config: { membership: { configs: [IDS], nodes } },

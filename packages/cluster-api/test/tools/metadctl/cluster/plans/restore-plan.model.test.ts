@@ -143,7 +143,7 @@ class Story {
       this.#sources.set(cluster, backup);
       first.staged = { cluster, version, writes: backup.writes, voters: [first.address] };
       yield 'staged';
-      const unfinished = { old_nodes: [...new Set(known)].map(nodeOf), emptied: [], before: record };
+      const unfinished = { old_nodes: [...new Set(known)].map(nodeOf), before: record };
       keys.record = {
         ...record,
         cluster,
