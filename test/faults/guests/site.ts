@@ -89,8 +89,17 @@ export class FaultySite implements AsyncDisposable {
 
   /** The learner of the old cluster runs until the new one has its voters. */
   async restore(backup: string): Promise<void> {
+    await this.restoreVoters(backup);
+    await this.replaceLearner();
+  }
+
+  async restoreVoters(backup: string): Promise<void> {
     await this.#wipe(...VOTERS);
     await this.#found('--restore', backup);
+  }
+
+  /** Adds the learner again with an empty data directory, after the cluster has lost it. */
+  async replaceLearner(): Promise<void> {
     await this.#wipe(LEARNER);
     await this.#join(LEARNER);
   }
