@@ -11,7 +11,7 @@ const OPTIONS = { ...LINUX_ONLY, ...skipFor(missingGo), ...LONG_ONLY, timeout: G
 
 describe('a learner that lags 1 s', () => {
   const cluster = useCluster();
-  test('gives each of 1,000 hosts its own files right after its registration', OPTIONS, async () => {
+  test('gives each of 1,000 boots the files that were just written', OPTIONS, async () => {
     await using site = new FaultySite(cluster);
     await site.open();
     const relay = await site.startRelay([LEARNER]);
@@ -20,15 +20,16 @@ describe('a learner that lags 1 s', () => {
       const from = `127.9.0.${n + 1}`;
       const ports = [cluster.node(LEARNER).ports.metadata, await relay.listen(macOf(n), 'red')];
       for (let life = 0; life < count; life += 1) {
-        const name = `vm-${n}-${life}`;
+        // A takeover waits for the learner. A registration of a free address and a change of the files do not.
+        const [name, userData] = [`vm-${n}-${Math.floor(life / 5)}`, `#!vm-${n}-${life}`];
         const host = {
           addresses: [from],
           macs: [`${macOf(n)}@red`],
-          cloudInit: { 'user-data': `#!${name}` },
+          cloudInit: { 'user-data': userData },
         };
         await site.write({ put: `/v1/hosts/${name}`, value: { ...host, takeOver: true } });
         const boots = ports.map((port) => send({ port, from, path: '/openstack/latest/user_data' }));
-        for (const { text } of await Promise.all(boots)) expect(text).toBe(`#!${name}`);
+        for (const { text } of await Promise.all(boots)) expect(text).toBe(userData);
       }
     };
     await Promise.all(Array.from({ length: 100 }, (_, n) => lives(n)));

@@ -178,11 +178,14 @@ class Story {
     this.history.losses.push({ from, until: performance.now() });
   }
 
-  /** Each write also registers a newcomer, who asks at once. */
+  /**
+   * Each write also registers a newcomer, who asks at once. Only the last write has new owners, because it waits for the
+   * node that lags.
+   */
   async #keepWriting(ms: number): Promise<void> {
     for (let turn = 0; turn < ms / WRITE_PAUSE_MS; turn += 1) {
       const newcomer = await this.#addGuest(ROUTES[turn % ROUTES.length] ?? 'direct');
-      await this.#write([newcomer, ...this.#residents], 0.1);
+      await this.#write([newcomer, ...this.#residents], turn + 1 < ms / WRITE_PAUSE_MS ? 0 : 0.5);
       // Several reads, so that one of them meets the node that lags.
       this.#running.push(newcomer.ask('boot'), ...Array.from({ length: 6 }, () => newcomer.ask('read')));
       await sleep(WRITE_PAUSE_MS);
