@@ -64,6 +64,8 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 		switch {
 		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
 			return answer, err
+		case refused.Details.Remedy == "takeData":
+			return answer, tenantError(err)
 		case b.retriesConflict && refused.Status == http.StatusConflict && time.Now().Before(end):
 			continue
 		case refused.Details.Remedy != "takeOver":
@@ -73,6 +75,10 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 			return answer, addressError(err)
 		}
 	}
+}
+
+func tenantError(refused error) error {
+	return fmt.Errorf("%s. Nothing was written. Delete that data, or choose another name", causeOf(refused))
 }
 
 func addressError(taken error) error {

@@ -52,6 +52,7 @@ func hostDocument(c change, files bootFiles) object {
 	}
 	document := grantDocument(c.wanted)
 	document["networks"], document["tenant"] = c.wanted["networks"], c.wanted["tenant"]
+	addTakeData(c, document)
 	if c.wanted["session"] != before["session"] {
 		document["session"] = c.wanted["session"]
 	}
@@ -66,6 +67,17 @@ func hostDocument(c change, files bootFiles) object {
 		document["instanceId"] = id
 	}
 	return document
+}
+
+// addTakeData lets an existing host or profile pass to another tenant, because the plan has shown that change. A new resource
+// never takes the data that another tenant has left under its name.
+func addTakeData(c change, document object) {
+	if c.before == nil {
+		return
+	}
+	if tenant := asString(c.before.attributes["tenant"]); tenant != "" && tenant != c.wanted["tenant"] {
+		document["takeData"] = true
+	}
 }
 
 // readIDs adds the ids that the node chooses to `computed`. It reads the host again only if the write may have changed them.

@@ -57,6 +57,7 @@ func addProfile(c change, files bootFiles, b *batch) error {
 	if c.before == nil || c.wanted["tenant"] != asString(c.before.attributes["tenant"]) {
 		document["tenant"] = c.wanted["tenant"]
 	}
+	addTakeData(c, document)
 	addFiles(c, files, document)
 	addMerge(c, document)
 	b.add("put", profiles.route+c.key, document)

@@ -62,6 +62,7 @@ export {
   MACS_LEVEL,
   MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
+  TENANT_DATA_LEVEL,
   MIN_FEATURE_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
@@ -113,3 +114,4 @@ export { StateView } from './state/state-view.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';
 export { verifyDataDirectory } from './verify-directory.ts';
+export { replacesData } from './apply/hosts/tenant-data.ts';

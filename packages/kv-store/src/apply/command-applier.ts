@@ -242,9 +242,10 @@ export class CommandApplier {
     return hasAny;
   }
 
-  #editHosts(next: Version, time: number, { digest }: Position): HostEdits {
+  #editHosts(next: Version, time: number, { digest, featureLevel }: Position): HostEdits {
     return new HostEdits(this.#records, this.#clients, {
       version: next,
+      featureLevel,
       idSeed: `${digest.toString('hex')} ${time}`,
     });
   }

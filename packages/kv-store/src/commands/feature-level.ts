@@ -98,6 +98,9 @@ export const TENANT_BOUNDARY_LEVEL = 9;
 /** A node responds to the calls by which a write waits until all members know an address's new owner. */
 export const HANDOVER_LEVEL = 10;
 
+/** A write is refused if it passes a host, a profile or their data to another tenant: see tenant-data.ts. */
+export const TENANT_DATA_LEVEL = 10;
+
 /** The level that a store without a cluster reaches at its first write. Its log is replayed too, so this is fixed. */
 export const STANDALONE_LEVEL = 10;
 

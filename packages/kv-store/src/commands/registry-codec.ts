@@ -16,6 +16,7 @@ import {
   type Grant,
   type HostIdentity,
   type PutHost,
+  type PutProfile,
   REPORT_PARTS,
   type RegistryCommand,
   type ReportPart,
@@ -51,7 +52,7 @@ export function registryFields(command: RegistryCommand): Plain[] {
         command.macs,
         command.texts?.flat(),
         command.profiles,
-        ...flagFields(command.merge),
+        ...[command.merge, command.takesData].map((flag) => flagFields(flag)[0]),
       ];
       const parts = [
         addresses,
@@ -80,7 +81,7 @@ export function registryFields(command: RegistryCommand): Plain[] {
         code,
         command.name,
         ...[command.files?.flat(), command.tenant].map(partField),
-        ...flagFields(command.merge),
+        ...(command.takesData ? [flagFields(command.merge), 1] : flagFields(command.merge)),
       ];
     case 'deleteProfile':
     case 'deleteHost':
@@ -175,7 +176,7 @@ export function readRegistryFields(
         name: readName(next()),
         files: readPart(next(), readNamedTexts),
         tenant: readPart(next(), readText),
-        ...(hasMore() && { merge: readFlag(next()) }),
+        ...(hasMore() && readProfileFlags(next(), next)),
       };
     case COMMANDS.deleteProfile.code:
       return { type: 'deleteProfile', name: readName(next()) };
@@ -241,7 +242,7 @@ function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined 
 function readLaterParts(
   next: () => unknown,
   hasMore: () => boolean,
-): Pick<PutHost, 'macs' | 'texts' | 'profiles' | 'merge'> {
+): Pick<PutHost, 'macs' | 'texts' | 'profiles' | 'merge' | 'takesData'> {
   const readLater = <T>(read: (part: unknown) => T): T | undefined => {
     if (!hasMore()) return undefined;
     const part = readPart(next(), read);
@@ -253,13 +254,26 @@ function readLaterParts(
     return part;
   };
   const [macs, texts, profiles] = [readLater(readMacs), readLater(readNamedTexts), readLater(readNames)];
-  const merge = readLater(readFlag);
+  const [merge, takesData] = [readLater(readFlag), readLater(readSetFlag)];
   return {
     ...(macs && { macs }),
     ...(texts && { texts }),
     ...(profiles && { profiles }),
     ...(merge !== undefined && { merge }),
+    ...(takesData && { takesData }),
   };
+}
+
+/** The flag `merge` of `putProfile` is a plain field if it is the last one, and otherwise an optional part. */
+function readProfileFlags(first: unknown, next: () => unknown): Pick<PutProfile, 'merge' | 'takesData'> {
+  if (!Array.isArray(first)) return { merge: readFlag(first) };
+  const merge = readPart(first, readFlag);
+  return { ...(merge !== undefined && { merge }), takesData: readSetFlag(next()) };
+}
+
+function readSetFlag(value: unknown): true {
+  if (!readFlag(value)) throw new CommandFormatError('a command must omit the flag takesData unless it is set');
+  return true;
 }
 
 function readNamedTexts(value: unknown): (readonly [name: string, text: string])[] {

@@ -156,6 +156,8 @@ export interface PutHost {
   readonly profiles?: readonly string[] | undefined;
   /** Needs `MERGE_LEVEL`. */
   readonly merge?: boolean | undefined;
+  /** Whether the data of another tenant may pass to the host's tenant. Needs `TENANT_DATA_LEVEL`. */
+  readonly takesData?: true | undefined;
 }
 
 /**
@@ -206,6 +208,7 @@ export interface PutProfile {
   readonly tenant?: string | undefined;
   /** Needs `MERGE_LEVEL`. */
   readonly merge?: boolean | undefined;
+  readonly takesData?: PutHost['takesData'];
 }
 
 /** `deleteProfile` is refused while a host has the profile, or a network enrolls with it. */
@@ -317,6 +320,10 @@ export const CONFLICT_CAUSES = [
   'notEnrolled',
   /** `host` is enrolled for the VM with the UUID `address`, or has that instance id. */
   'uuidTaken',
+  /** The host or profile whose data are at the path `host` belongs to the tenant `address`, and would get another one. */
+  'otherTenant',
+  /** The data at the path `host` remain from a removed host or profile of the tenant `address`. */
+  'tenantLeftData',
 ] as const;
 
 /** Why the hosts in the state forbid a write. */

@@ -219,6 +219,7 @@ function* ofTable({ rows, hosts, bindings, granted }: Registry): Iterable<Check>
   ]);
   for (const row of needed) yield [rows.records.has(row), `the row "${row}" exists`];
   for (const row of rows.records.keys()) {
+    if (row.startsWith('left ')) continue;
     const [, host] = /^(?:file|session|report) ([^/]+)/.exec(row) ?? [];
     const [, profile] = /^(?:profile |file \/profiles\/)([^/]+)/.exec(row) ?? [];
     const isOwned =

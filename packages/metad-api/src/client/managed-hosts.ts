@@ -130,6 +130,11 @@ export interface HostPatch extends HostMemberChanges {
   readonly reattach?: { readonly uuid: string; readonly proof?: string | undefined } | undefined;
   /** Takes the addresses from their owners. Without it, a taken address fails with status 409. */
   readonly takeOver?: boolean | undefined;
+  /**
+   * Lets the tenant change, or a new host keep the data of another tenant's removed host. Without it, such a write fails
+   * with status 409.
+   */
+  readonly takeData?: boolean | undefined;
 }
 
 export interface HostSettings extends HostPatch {

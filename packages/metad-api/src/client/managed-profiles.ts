@@ -36,6 +36,8 @@ export interface ProfileSettings {
    * replacing them. Needs the scope `admin`.
    */
   readonly merge?: boolean | undefined;
+  /** Lets the tenant change, or a new profile keep the data of another tenant's removed profile. */
+  readonly takeData?: boolean | undefined;
 }
 
 /** `ProfileSettings` as a request body. */

@@ -1,6 +1,8 @@
 export const REMEDIES = [
   /** Repeat the write with `takeOver`. */
   'takeOver',
+  /** Repeat the write with `takeData`. */
+  'takeData',
   /** Repeat the undo with `overwrite`. */
   'overwrite',
   /** Repeat the undo with `expose`. */

@@ -6,6 +6,8 @@ import type { MetadError, ProblemDetails, Remedy, Warned } from '@metad/metad-ap
 /** A tool's own advice for each remedy code, such as the name of a flag. An empty text means no advice. */
 export type RemedyTexts = { readonly [remedy in Remedy]?: string };
 
+const FLAGS: RemedyTexts = { takeData: 'to allow that, pass --take-data' };
+
 /**
  * Returns the details of a MetadError, or null. It avoids `instanceof`, which would import the API client: most
  * commands of metadctl don't load that module.
@@ -24,14 +26,15 @@ export function operationOf(error: Error): number | null {
  * Returns an error's message with the tool's own advice. It leaves out the position in the batch, which the user has
  * not seen.
  */
-export function refusalText(error: Error, wordings: RemedyTexts = {}): string {
+export function refusalText(error: Error, wordings: RemedyTexts = FLAGS): string {
   const details = detailsOf(error);
   return details === null ? error.message : textOf(details, wordings);
 }
 
 /** Returns an error's message without the position of a refused operation. A failed condition keeps its position. */
 export function withoutOperation(error: Error): string {
-  return operationOf(error) === null ? error.message : refusalText(error);
+  const isReworded = operationOf(error) !== null || detailsOf(error)?.remedy === 'takeData';
+  return isReworded ? refusalText(error) : error.message;
 }
 
 export function warningTexts({ warnings = [], warningDetails }: Warned, wordings: RemedyTexts): string[] {

@@ -37,6 +37,12 @@ export class ClientRows {
     return this.#statements.has.get(from, to, client) === 1;
   }
 
+  /** Whether the data tree has a value at or below a path, such as that of a host. */
+  hasData(path: string): boolean {
+    const { from, to } = rangeBelow(path);
+    return this.#statements.hasData.get(path, from, to) === 1;
+  }
+
   /**
    * The host NAME if the client's key `node` points to `/nodes/NAME`, and the version that set the key. Null otherwise,
    * and outside the default network.
@@ -135,6 +141,11 @@ function prepareStatements(db: Database.Database) {
     has: db
       .prepare<[from: string, to: string, client: string], 0 | 1>(
         'SELECT EXISTS (SELECT 1 FROM mapping WHERE path >= ? AND path < ?) OR EXISTS (SELECT 1 FROM rules WHERE host = ?)',
+      )
+      .pluck(),
+    hasData: db
+      .prepare<[path: string, from: string, to: string], 0 | 1>(
+        'SELECT EXISTS (SELECT 1 FROM data WHERE path = ?) OR EXISTS (SELECT 1 FROM data WHERE path >= ? AND path < ?)',
       )
       .pluck(),
     mapped: db.prepare<[], string>(`${mapped} ORDER BY 1`).pluck(),

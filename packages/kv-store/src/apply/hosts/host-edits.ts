@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { TENANT_DATA_LEVEL } from '../../commands/feature-level.ts';
 import { NO_GRANT } from '../../commands/host-model.ts';
 import { inHostOrder } from '../../commands/mac-address.ts';
 import { fileOwnerOf, PROFILES, profileNameOf } from '../../commands/profile.ts';
@@ -15,6 +16,7 @@ import type { ChangedRows } from '../tables/change.ts';
 import type { ClientRows } from './client-rows.ts';
 import type { RecordEdits } from './record-edits.ts';
 import { type IndexKind, indexName, mayHaveProfiles } from './registry-view.ts';
+import { noteLeftData } from './tenant-data.ts';
 
 /**
  * Changes hosts (the records of VMs) during one write, together with their indexes and bindings. A binding says which
@@ -31,6 +33,7 @@ export class HostEdits {
   readonly decidedClients = new Set<string>();
   readonly #version: Version;
   readonly #idSeed: string;
+  readonly #featureLevel: number;
   /**
    * Set during an undo. An undo restores the records of registered hosts, so all their addresses are treated as
    * `decidedClients`.
@@ -42,12 +45,13 @@ export class HostEdits {
   constructor(
     records: RecordEdits,
     rows: ClientRows,
-    at: { readonly version: Version; readonly idSeed: string },
+    at: { readonly version: Version; readonly idSeed: string; readonly featureLevel: number },
   ) {
     this.records = records;
     this.rows = rows;
     this.#version = at.version;
     this.#idSeed = at.idSeed;
+    this.#featureLevel = at.featureLevel;
     records.discard();
   }
 
@@ -156,6 +160,8 @@ export class HostEdits {
     const [profiles, regranted]: [Set<string>, string[]] = [new Set(), []];
     const changed = this.records.changed();
     for (const { kind, name, stored, value } of changed) {
+      if (stored !== null && (kind === 'host' || kind === 'profile') && this.#featureLevel >= TENANT_DATA_LEVEL)
+        noteLeftData(this, { kind, name, stored, value });
       if (kind === 'address') affectedClients.add(name);
       else if (kind === 'network') networks.add(name);
       else if (kind === 'range') networks.add(networkNameOf(name));

@@ -1,7 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type { ContentCommand, WriteCommand } from '../../commands/command.ts';
 import { isRegistryCommand } from '../../commands/command-table.ts';
-import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
+import { NEXT_GRANTS_LEVEL, TENANT_DATA_LEVEL } from '../../commands/feature-level.ts';
 import {
   defaultGrantWithoutRules,
   type HostGrants,
@@ -37,6 +37,7 @@ import { networkRecord } from './network-record.ts';
 import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.ts';
 import { PlannedGrants } from './planned-grants.ts';
 import { findProfileConflict } from './profile-plan.ts';
+import { findTenantConflict } from './tenant-data.ts';
 
 /** Unlike in PutHost, `addresses` has both the IP addresses and the MAC addresses. */
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
@@ -88,7 +89,9 @@ export class HostPlan {
     }
     const guardedHost = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
     if (guardedHost !== null) return needsAdmin(guardedHost);
-    const conflict = findProfileConflict(this.#hosts, this.#grants);
+    const conflict =
+      findProfileConflict(this.#hosts, this.#grants) ??
+      (this.#featureLevel >= TENANT_DATA_LEVEL ? findTenantConflict(operations, this.#hosts) : null);
     return conflict ?? [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
   }
 

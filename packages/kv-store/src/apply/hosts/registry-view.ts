@@ -41,7 +41,7 @@ export const INDEX_KINDS = [
   'identity',
 ] as const;
 export type IndexKind = (typeof INDEX_KINDS)[number];
-export type RowKind = RecordKind | IndexKind | 'report';
+export type RowKind = RecordKind | IndexKind | 'report' | 'left';
 
 export interface RecordRow {
   readonly value: string;

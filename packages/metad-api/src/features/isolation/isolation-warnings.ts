@@ -1,5 +1,5 @@
 import type { Operations } from '@metad/kv-store';
-import { type AccessChange, dataPathOf, isAtOrBelow, type StateView } from '@metad/kv-store/internal';
+import { type AccessChange, dataPathOf, replacesData, type StateView } from '@metad/kv-store/internal';
 import { hostShownBy } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../core/render/quote.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
@@ -183,14 +183,4 @@ function ownerChangeIn(change: AccessChange, operations: Operations): OwnerChang
   return hasLeftNetwork || before.tenant !== after.tenant
     ? { name, before, after, hasLeftovers: false }
     : null;
-}
-
-/** Whether the write replaces or deletes all data at a path. */
-export function replacesData(operations: Operations, path: string): boolean {
-  const covers = (written: string) => isAtOrBelow(path, written);
-  return operations.some(
-    (one) =>
-      (one.type === 'replace' && one.tree === 'data' && covers(one.path)) ||
-      (one.type === 'delete' && one.tree === 'data' && one.paths.some(covers)),
-  );
 }

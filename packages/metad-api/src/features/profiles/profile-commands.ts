@@ -34,6 +34,7 @@ export const PROFILE_INPUT = z
       .describe(
         'Whether the profile\'s user-data and vendor-data are merged with those of a host\'s earlier profiles, instead of replacing them. Needs the scope "admin"',
       ),
+    takeData: HOST_INPUT.shape.takeData,
   } satisfies WideShapeOf<Untyped<ProfileBody, 'cloudInit'>>)
   .meta({ id: 'ProfileInput' });
 
@@ -43,6 +44,7 @@ const BODY = z.strictObject({
   data: z.custom<JsonValue>().optional(),
   tenant: MEMBER_SCHEMAS.text.optional(),
   merge: z.boolean().optional(),
+  takeData: z.boolean().optional(),
   name: z.string().optional(),
   hosts: z.int().optional(),
   warnings: z.custom(Array.isArray).optional(),
@@ -62,7 +64,7 @@ export function* putProfile(
   if (wrong !== undefined) return refuse(badRequest(`${JSON.stringify(name)}: ${wrong.message}`));
   const body = checkDocument(document, BODY);
   if (body.type === 'problem') return body;
-  const { cloudInit, data, tenant, merge } = body.value;
+  const { cloudInit, data, tenant, merge, takeData } = body.value;
   const boot = yield* readBoot({ cloudInit, instanceId: undefined }, limits);
   if (boot.type === 'problem') return boot;
   const { files } = boot.value;
@@ -75,6 +77,7 @@ export function* putProfile(
     files,
     tenant,
     ...(merge !== undefined && { merge }),
+    ...(takeData && { takesData: true }),
   };
   if (data === undefined) return ok([profile]);
   const written = { path: profilePathOf(name), document: data ?? {} };

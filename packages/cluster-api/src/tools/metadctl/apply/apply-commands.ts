@@ -1,3 +1,4 @@
+import { TAKE_DATA } from '../hosts/host-flags.ts';
 import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
@@ -72,6 +73,7 @@ export function applyCommand(options: ProgramOptions): Command {
       '--take_over',
       'Allow a host to take an address that is already in use, and allow a CSV file to move a host to another network or tenant',
     )
+    .option(...TAKE_DATA)
     .addOption(
       new Option(
         '--format <format>',

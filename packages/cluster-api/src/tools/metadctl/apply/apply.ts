@@ -26,6 +26,7 @@ import { explainFailure, writeParts } from './write-parts.ts';
 export interface ApplyFlags extends WriteFlags {
   readonly prune?: readonly string[];
   readonly take_over?: true;
+  readonly take_data?: true;
   readonly exit_code?: true;
   readonly literal?: true;
 }
@@ -97,7 +98,7 @@ export async function apply(
   flags: ApplyFlags,
   session: ManageSession,
 ): Promise<boolean> {
-  const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
+  const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false, takeData: flags.take_data };
   if (flags.literal) desired.isLiteral = true;
   desired.warnings.forEach(session.warn);
   const plan = await makePlan(desired, options, session);

@@ -46,6 +46,7 @@ export interface HostOptions {
   readonly prune: ReadonlySet<string>;
   /** `--take-over`: whether a host may get an address that has another owner, or move to another network. */
   readonly takesOver: boolean;
+  readonly takeData?: true | undefined;
 }
 
 /**
@@ -283,6 +284,8 @@ export class HostPlanner {
     const setsIdSeparately = instanceId !== undefined && boot !== null && record === null;
     // With boot files, even an unchanged id is sent, so that the node refuses a meta-data file with another one.
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
+    const movesTenant = record?.tenant && settings.tenant !== undefined && this.#desired.tableHosts.has(name);
+    const takeData = movesTenant && this.#options.takesOver ? true : this.#options.takeData;
     const plan = planChange({
       before,
       addressGrants,
@@ -290,10 +293,11 @@ export class HostPlanner {
       initialGrant,
       owners,
       boot,
+      takeData,
       settings: { ...settings, ...(!setsIdSeparately && { instanceId: id }) },
     });
     const idPatch = setsIdSeparately
-      ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }]
+      ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId, ...(takeData && { takeData }) } }]
       : [];
     const onlyAdds =
       record === null && owners.size === 0 && releases.length === 0 && !this.#restrictsRange(addressGrants);
@@ -314,7 +318,7 @@ export class HostPlanner {
   /** Without `--take-over`, refuses a row with the name of another tenant's host, whose data the machine would read. */
   #checkTenant(name: string, { settings }: DesiredHost): void {
     const tenant = this.#actual.hosts.get(name)?.tenant;
-    if (!this.#desired.tableHosts.has(name) || this.#options.takesOver) return;
+    if (!this.#desired.tableHosts.has(name) || this.#options.takesOver || this.#options.takeData) return;
     if (tenant && settings?.tenant !== undefined && settings.tenant !== tenant)
       this.#refuse(
         name,

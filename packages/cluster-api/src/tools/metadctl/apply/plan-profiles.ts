@@ -23,6 +23,7 @@ export function prunedProfilePaths({ isTable, profiles }: DesiredState, prune: r
 interface ProfileOptions {
   readonly prune: readonly string[];
   readonly prunedHosts: ReadonlySet<string>;
+  readonly takeData: true | undefined;
   /** The present settings of the networks that `--prune` does not remove. */
   readonly keptNetworks: ReadonlyMap<string, NetworkSettings>;
 }
@@ -34,7 +35,7 @@ interface ProfileOptions {
 export function planProfiles(
   desired: DesiredState,
   actual: ActualState,
-  { prune, prunedHosts, keptNetworks }: ProfileOptions,
+  { prune, prunedHosts, takeData, keptNetworks }: ProfileOptions,
 ): Step[] {
   const steps: Step[] = [];
   const [existing, refusals]: [string[], string[]] = [[], []];
@@ -53,7 +54,7 @@ export function planProfiles(
         content && planBootFiles(path, { record: null, stored }, { content, keepsOtherFiles: false });
       // A new profile is written early, before the hosts that get it. An existing one changes in the later phase
       // `data`, so that its new files don't reach a host that loses the profile in the phase `access`.
-      const step = stepOf(before ? PHASE.data : PHASE.access, planProfile(present, { ...wanted, boot }));
+      const step = stepOf(before ? PHASE.data : PHASE.access, planProfile(present, { ...wanted, takeData, boot }));
       if (step.differences.length > 0) steps.push({ ...step, subject: `profiles/${name}` });
     } else if (isPruned) {
       desired.expectSafeToPrune(`/profiles/${name}`, `the profile ${name}`);

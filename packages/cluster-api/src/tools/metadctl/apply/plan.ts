@@ -43,6 +43,8 @@ export interface PlanOptions {
   readonly prune: readonly string[];
   /** `--take-over`: whether a host may get an address that has another owner, or move to another network. */
   readonly takesOver: boolean;
+  /** `--take-data`: whether a host, a profile or their data may pass to another tenant. */
+  readonly takeData?: true | undefined;
 }
 
 /** One write of a plan. It fails with 412 if the paths and records that it changes were modified after `version`. */
@@ -117,7 +119,7 @@ export async function makePlan(
     },
   };
   const actual = await readActualState(scope, session);
-  const planner = new HostPlanner(desired, actual, { prune: prunedNetworks, takesOver: options.takesOver });
+  const planner = new HostPlanner(desired, actual, { ...options, prune: prunedNetworks });
   const hostSteps = planner.plan();
   const presentNetworks =
     !scope.networks && prunedProfiles.length > 0
@@ -127,6 +129,7 @@ export async function makePlan(
   const profileSteps = planProfiles(desired, actual, {
     prune: prunedProfiles,
     prunedHosts: planner.pruned,
+    takeData: options.takeData,
     keptNetworks: new Map(kept.map((one) => [one.name, one])),
   });
   // A profile can be removed only after the write that takes it from a network.

@@ -92,6 +92,7 @@ function summarize(
 const KINDS = new Map([
   ['file', 'boot file'],
   ['session', 'session mode'],
+  ['left', 'tenant of the data at'],
   ['settings', 'setting'],
   ['requests', 'idempotency key number'],
   ['history', 'history of version'],

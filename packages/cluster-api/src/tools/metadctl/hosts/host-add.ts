@@ -97,6 +97,7 @@ async function planAddition(
     edit,
     initialGrant,
     owners,
+    takeData: flags.take_data,
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
     boot: await planBoot(before, { files, instanceId: flags.instance_id, meta: flags.meta }, session),
   });
@@ -122,11 +123,11 @@ async function planAddition(
  * Refuses to add to a host of another tenant. All tenants share one space of names, so two that choose the same name
  * would get one host, and each other's secrets.
  */
-function expectSameTenant({ tenant }: HostFlags, { record }: Host): void {
-  if (tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
+function expectSameTenant({ tenant, take_data }: HostFlags, { record }: Host): void {
+  if (take_data || tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
   const name = printable(record.name);
   throw new CommandError(
-    `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or change the tenant of that host with metadctl host edit ${name} --tenant`,
+    `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or change the tenant of that host with metadctl host edit ${name} --tenant NAME --take-data`,
     EXIT.conflict,
   );
 }

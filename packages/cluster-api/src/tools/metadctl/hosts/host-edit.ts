@@ -143,6 +143,7 @@ async function planEdit(
     addressGrants,
     edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
+    takeData: flags.take_data,
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
     boot,
   });

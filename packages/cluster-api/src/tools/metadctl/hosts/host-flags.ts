@@ -33,11 +33,17 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   readonly remove_identity?: true;
   readonly remove_file?: readonly BootFile[];
   readonly take_over?: true;
+  readonly take_data?: true;
 }
 
 export const TAKE_OVER = [
   '--take_over',
   'Assign the address to this host even if the address belongs to another host, or has its own /self mapping or access rules',
+] as const;
+
+export const TAKE_DATA = [
+  '--take_data',
+  "Allow a host or a profile to pass to another tenant, with its data and cloud-init files, or to keep the data of another tenant's removed host or profile with the same name",
 ] as const;
 
 export const CLOUD_INIT_OPTION = [
@@ -117,7 +123,8 @@ export function addHostOptions(command: Command): Command {
       "Custom claim to include in the host's identity tokens (JWTs). Replaces the host's current custom claims (repeatable)",
       collect(parseTokenClaim),
     )
-    .option(...TAKE_OVER);
+    .option(...TAKE_OVER)
+    .option(...TAKE_DATA);
 }
 
 function parseTokenClaim(text: string): string {
@@ -180,6 +187,7 @@ export function expectUsable(flags: HostFlags, { name, addressGrants }: Host): v
     'remove_identity',
     'remove_file',
     'take_over',
+    'take_data',
     'cloud_init',
   ].find((one) => Reflect.get(flags, one) !== undefined);
   if (name !== null || unusable === undefined) return;

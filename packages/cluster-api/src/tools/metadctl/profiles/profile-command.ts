@@ -29,13 +29,12 @@ import {
   expectMerge,
   type HostFlags,
   noMergeOption,
-  REMOVE_FILE_OPTION,
-} from '../hosts/host-flags.ts';
+  REMOVE_FILE_OPTION, TAKE_DATA } from '../hosts/host-flags.ts';
 import { allProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
 interface SetFlags
   extends WriteFlags,
-    Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant' | 'merge' | 'no_merge'> {
+    Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant' | 'merge' | 'no_merge' | 'take_data'> {
   readonly data?: string;
 }
 
@@ -77,6 +76,7 @@ function setCommand(options: ProgramOptions): Command {
       '--tenant <name>',
       'Tenant that owns the profile, or "" for no tenant. Assigning the profile to another tenant\'s host causes a warning',
     )
+    .option(...TAKE_DATA)
     .addHelpText('after', SET_NOTES)
     .action((name: string, flags: SetFlags, command: Command) => {
       if (flags.data === '-' && flags.cloud_init?.includes('-'))
@@ -96,7 +96,7 @@ async function planSet(
   {
     files,
     data,
-    flags: { tenant, merge, no_merge, remove_file: removes },
+    flags: { tenant, merge, no_merge, remove_file: removes, take_data: takeData },
   }: { files: BootFiles | null; data: Parsed | null; flags: SetFlags },
   session: ManageSession,
 ): Promise<PlannedWrite> {
@@ -108,7 +108,7 @@ async function planSet(
   const stored = await readStoredFiles(path, wanted ? before?.files : [], session);
   const boot = wanted && planBootFiles(path, { record: null, stored }, wanted);
   const plan = {
-    ...planProfile({ name, before, version: state.version }, { tenant, merge, boot }),
+    ...planProfile({ name, before, version: state.version }, { tenant, merge, takeData, boot }),
     warnings: files === null ? [] : warningsOfFiles('profile', stored, files),
   };
   return data === null ? plan : withData(plan, path, valuesAt(path, data), session);

@@ -53,6 +53,8 @@ export interface HostChange {
   readonly initialGrant?: Grant | undefined;
   /** The present owner of each new address. An address with an owner is taken over. */
   readonly owners?: ReadonlyMap<string, Host>;
+  /** Whether the data of another tenant may pass to the host's tenant. */
+  readonly takeData?: true | undefined;
   readonly settings?: Settings;
   readonly boot?: BootChange | null;
 }
@@ -120,6 +122,7 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
       next: Object.fromEntries(next.map(([network, grant]) => [network, grantDocument(grant)])),
     }),
     ...([...(owners?.keys() ?? [])].some((address) => formerOwnerOf(address, change)) && { takeOver: true }),
+    takeData: change.takeData,
     cloudInit: boot?.cloudInit,
   };
   const value = Object.fromEntries(Object.entries(fields).filter(([, field]) => field !== undefined));

@@ -21,6 +21,7 @@ export function planProfile(
   wanted: {
     readonly tenant?: string | undefined;
     readonly merge?: boolean | undefined;
+    readonly takeData?: true | undefined;
     readonly boot?: BootChange | null;
   } | null,
 ): BatchPlan {
@@ -39,6 +40,7 @@ export function planProfile(
   // Only what changes is sent, because boot files need the scope `admin`.
   const value = {
     ...(tenant !== undefined && tenant !== before?.tenant && { tenant }),
+    ...(wanted?.takeData && { takeData: true }),
     ...(merge !== undefined && merge !== (before?.merge ?? false) && { merge }),
     ...(boot?.cloudInit !== undefined && boot.differences.length > 0 && { cloudInit: boot.cloudInit }),
   };

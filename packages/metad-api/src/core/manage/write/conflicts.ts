@@ -94,6 +94,17 @@ export function describeConflict(
         reason: 'conflict',
         message: `the host ${name} already has the UUID ${address}; remove that host first, or give the VM another UUID`,
       };
+    case 'otherTenant':
+    case 'tenantLeftData': {
+      // For these two causes, `host` is the path of the data, and `address` is their tenant.
+      const kind = host.startsWith(profilePathOf('')) ? 'profile' : 'host';
+      const tenant = mayRead ? `the tenant ${JSON.stringify(address)}` : 'another tenant';
+      const message =
+        cause === 'otherTenant'
+          ? `the ${kind} ${JSON.stringify(host.split('/')[2])} belongs to ${tenant}, so another tenant would get its data and boot files`
+          : `${host} still has the data of a removed ${kind} of ${tenant}, so the new ${kind} would get that data unless you delete it first`;
+      return advised({ reason: 'conflict', message }, 'to allow that, send "takeData": true', 'takeData');
+    }
     case 'ownProfileKey':
       return {
         reason: 'conflict',

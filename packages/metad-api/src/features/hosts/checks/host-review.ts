@@ -9,12 +9,13 @@ import {
   type PutHost,
   type PutProfile,
   profilePathOf,
+  replacesData,
   type SessionMode,
   type StateView,
+  TENANT_DATA_LEVEL,
 } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { areSameFiles, WrittenFiles } from '../../boot-files/checks/written-files.ts';
-import { replacesData } from '../../isolation/isolation-warnings.ts';
 import { findSessionProblem, readNetwork } from '../../networks/networks.ts';
 import { UUID } from '../../records/gateway-protocol.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
@@ -40,7 +41,12 @@ export function isReviewed({ type }: { readonly type: string }): boolean {
  *
  * The view may be a little old, so nothing that protects data depends on these checks.
  */
-export function reviewHosts(view: StateView, operations: readonly ContentCommand[]): Checked<ReviewedWrite> {
+export function reviewHosts(view: StateView, sent: readonly ContentCommand[]): Checked<ReviewedWrite> {
+  // Nodes of 0.10.0 can't decode `takesData`, and don't need it.
+  const operations =
+    view.featureLevel() >= TENANT_DATA_LEVEL
+      ? sent
+      : sent.map((one) => ('takesData' in one ? { ...one, takesData: undefined } : one));
   const registry = view.registry();
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];

@@ -106,6 +106,10 @@ const HOST_BODY = z.strictObject({
     .optional()
     .describe('Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin"'),
   takeOver: z.boolean().optional().describe('Reassign the addresses to this host if they are already in use'),
+  takeData: z
+    .boolean()
+    .optional()
+    .describe("Let the tenant change, or keep the data of another tenant's removed record of this name"),
 } satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
 /** The body as the OpenAPI document describes it. `PUT_BODY` and `PATCH_BODY` check the requests. */
@@ -215,6 +219,7 @@ export function* putHost(
     identity: body.identity && storedIdentity(body.identity),
     ...(body.profiles && { profiles: body.profiles }),
     ...(body.merge !== undefined && { merge: body.merge }),
+    ...(body.takeData && { takesData: true }),
     ...boot.value,
   };
   const next = yield* readNext(name, body.next ?? {}, limits, size);
