@@ -79,3 +79,14 @@ func TestMergeIsSentOnlyIfItChanges(t *testing.T) {
 		expectText(t, "the apply", node.written(), `"value":{`+c.sent+`"tenant":"shop"}`)
 	}
 }
+
+func TestOnlyAPlannedChangeOfTheTenantTakesTheData(t *testing.T) {
+	for stored, sent := range map[string]string{"red": `"takeData":true,`, "": ""} {
+		node := newCannedNode(t, object{"/v1/profiles/web": object{"tenant": stored}})
+		profile, plan := &instance{kind: profileKind, config: object{"name": "web", "tenant": "blue"}}, start(t, node)
+		plan.importAs(profile, "web")
+		plan.plan(profile)
+		start(t, node).apply(profile)
+		expectText(t, "the apply", node.written(), `"value":{`+sent+`"tenant":"blue"}`)
+	}
+}

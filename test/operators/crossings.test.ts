@@ -28,10 +28,37 @@ describe('a name that another tenant has', () => {
     expect(await site.read(RED, '/latest/user-data')).toBe('#!/bin/sh\nred');
   });
 
-  test('stays accepted by the API, with a warning', async () => {
+  test.for<[string, string | object]>([
+    ['host remove db', `host add db ${BLUE} --tenant blue`],
+    ['host remove db', `host add db ${BLUE}`],
+    ['host remove db', { hosts: { db: { addresses: [BLUE], tenant: 'blue' } } }],
+    ['host show db', `host edit db --tenant blue --address ${BLUE}`],
+    ['host show db', { hosts: { db: { addresses: [BLUE], tenant: 'blue' } } }],
+    ['profile remove db', 'profile set db --tenant blue'],
+    ['profile show db', 'profile set db --tenant blue'],
+    ['profile show db', { profiles: { db: { tenant: 'blue' } } }],
+  ])('needs --take-data after %s: %j', async ([first, write]) => {
+    const site = await InProcessSite.open();
+    await site.must(`host add db ${RED} --tenant red`, 'put /nodes/db/password of-red');
+    await site.must('profile set db --tenant red', 'put /profiles/db/password of-red', first);
+    const file = () => `${site.folderWith('site.json', JSON.stringify(write))}/site.json`;
+    const line = typeof write === 'string' ? write : `apply ${file()} --yes`;
+    for (const more of ['', ' --dry-run', ...(line.startsWith('profile') ? [] : [' --take-over'])])
+      expect(await site.run(line + more), more).toEqual({
+        code: 4,
+        output: expect.stringMatching(/the tenant "red".*; to allow that, pass --take-data/),
+      });
+    await site.must(`${line} --take-data`);
+  });
+
+  test('is accepted by the API with takeData, and with a warning', async () => {
     const { node } = await InProcessSite.open();
     await node.write('PUT', '/v1/hosts/web-1', { addresses: [RED], tenant: 'red' });
-    const response = await node.manage('PUT', '/v1/hosts/web-1', { addresses: [BLUE], tenant: 'blue' });
+    const response = await node.manage('PUT', '/v1/hosts/web-1', {
+      addresses: [BLUE],
+      tenant: 'blue',
+      takeData: true,
+    });
     expect(JSON.parse(response.headers.get('x-metad-warning') ?? '[]')).toEqual([
       'the host "web-1" exists (network red, tenant "red"); this lets the network blue read its data and boot files',
       'the host "web-1" exists (network red, tenant "red"); this lets the tenant "blue" read its data and boot files',
@@ -58,10 +85,15 @@ describe('a warning', () => {
       'undo LAST',
       ENTERS,
     ],
-    ['of another tenant', [], 'host edit db --tenant blue', /the tenant "blue" read its data/],
-    ['of data that a removed host left', ['host remove db'], `host add db ${BLUE}`, LEFT],
-    ['of the same without an address', ['host remove db'], 'host add db --network blue', LEFT],
-    ['of the same in a file', ['host remove db'], { hosts: { db: { addresses: [BLUE] } } }, LEFT],
+    ['of another tenant', [], 'host edit db --tenant blue --take-data', /the tenant "blue" read its data/],
+    ['of data that a removed host left', ['host remove db'], `host add db ${BLUE} --tenant red`, LEFT],
+    ['of the same without an address', ['host remove db'], 'host add db --network blue --take-data', LEFT],
+    [
+      'of the same in a file',
+      ['host remove db'],
+      { hosts: { db: { addresses: [BLUE], tenant: 'red' } } },
+      LEFT,
+    ],
     ['of a key to a foreign host', [], `host add app ${BLUE} --path peer=/nodes/db`, READS],
     [
       'of a key in another tenant',
@@ -240,7 +272,7 @@ describe('an undo of a deletion', () => {
   test.for([
     ['a later host without an address', 'host remove db', 'host add db --network blue'],
     ['a further network without an address', 'host edit db --network blue'],
-    ['another tenant', 'host edit db --tenant blue'],
+    ['another tenant', 'host edit db --tenant blue --take-data'],
   ])('is refused for %s', async ([, ...lines]) => {
     const { site, undo } = await afterDeletion();
     await site.must(...lines);

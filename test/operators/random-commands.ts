@@ -72,7 +72,7 @@ export const commands: fc.Arbitrary<Command[]> = weighted(
       host,
       address,
       tenant,
-      fc.oneof(one('', '--cloud-init FILES', '--take-over'), role, grant),
+      fc.oneof(one('', '--cloud-init FILES', '--take-over', '--take-data'), role, grant),
     ),
   ],
   [2, single('host add', host, '--network', network, one('', '--path role=/roles/web'))],
@@ -89,7 +89,11 @@ export const commands: fc.Arbitrary<Command[]> = weighted(
     single(
       'host edit',
       host,
-      fc.oneof(line('--address', address), line('--network', network), line('--tenant', network)),
+      fc.oneof(
+        line('--address', address),
+        line('--network', network),
+        line('--tenant', network, '--take-data'),
+      ),
     ),
   ],
   [3, single('host bind', host, address)],

@@ -103,7 +103,8 @@ test('a host that was handed over since the backup refuses its VM until it is ha
   const { cluster, read, restore, refused, backUp } = await openSite();
   await read(OF_RED);
   const host = await cluster.boot(OF_RED);
-  const handOver = () => cluster.write('PATCH', `/v1/hosts/${host}`, { tenant: 'blue', profiles: ['blue'] });
+  const handOver = () =>
+    cluster.write('PATCH', `/v1/hosts/${host}`, { tenant: 'blue', profiles: ['blue'], takeData: true });
   const backup = backUp();
   await handOver();
   expect(await read(OF_RED)).toEqual(['blue']);
@@ -117,7 +118,7 @@ test('a host that was handed over since the backup refuses its VM until it is ha
 test('a restore that reverts no change of a tenant refuses no VM, even if a mark is outdated', async () => {
   const { cluster, read, restore, refused, backUp } = await openSite();
   await read(OF_RED, COPY);
-  await cluster.write('PATCH', '/v1/hosts/db', { tenant: 'blue', profiles: ['blue'] });
+  await cluster.write('PATCH', '/v1/hosts/db', { tenant: 'blue', profiles: ['blue'], takeData: true });
   const backup = backUp();
   await read(NEW);
   await restore(backup);
@@ -127,7 +128,7 @@ test('a restore that reverts no change of a tenant refuses no VM, even if a mark
 
 test('the longest tenant fits into a mark, and a malformed mark is replaced', async () => {
   const { cluster, marks, read } = await openSite();
-  await cluster.write('PATCH', '/v1/hosts/db', { tenant: '\u{1f3e0}'.repeat(255) });
+  await cluster.write('PATCH', '/v1/hosts/db', { tenant: '\u{1f3e0}'.repeat(255), takeData: true });
   for (const mark of [':', 'x', '-5', '9'.repeat(400)]) {
     marks.set(COPY, mark);
     expect(await read(COPY)).toEqual(['red']);

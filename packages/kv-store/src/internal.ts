@@ -28,6 +28,7 @@ export {
   type RegistryView,
 } from './apply/hosts/registry-view.ts';
 export { tenantOfNetwork } from './apply/hosts/tenant-boundary.ts';
+export { replacesData } from './apply/hosts/tenant-data.ts';
 export { dataPathOfCondition } from './apply/preconditions.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export { redatedKeys } from './apply/settings/key-dates.ts';
@@ -62,8 +63,8 @@ export {
   MACS_LEVEL,
   MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
-  TENANT_DATA_LEVEL,
   MIN_FEATURE_LEVEL,
+  TENANT_DATA_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/mac-address.ts';
@@ -114,4 +115,3 @@ export { StateView } from './state/state-view.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';
 export { verifyDataDirectory } from './verify-directory.ts';
-export { replacesData } from './apply/hosts/tenant-data.ts';

@@ -187,12 +187,12 @@ test('every node previews beside writes, and adds nothing to its log or its stat
   }
 });
 
-test('of two operators who give one name to two networks at once, one is warned', async () => {
+test('of two operators who give one name to two tenants at once, one is refused', async () => {
   const writes = ['red', 'blue'].map((network, i) =>
     cluster.client([i + 1]).hosts.put('web', { addresses: [`10.0.0.5@${network}`], tenant: network }),
   );
-  const [, second] = (await Promise.all(writes)).sort((a, b) => a.version - b.version);
-  expect(second?.warnings).toContainEqual(expect.stringContaining('the host "web" exists'));
+  const refused = (await Promise.allSettled(writes)).filter(({ status }) => status === 'rejected');
+  expect(refused).toMatchObject([{ reason: { status: 409, details: { remedy: 'takeData' } } }]);
 });
 
 describe('reads and waits', () => {

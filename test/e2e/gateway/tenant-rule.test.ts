@@ -146,7 +146,7 @@ describe('a VM keeps its tenant and its host', {
     expect(await (await new Vm(25).start([20])).tenant()).toBe('blue');
     await platform.ctl(`host enroll ${macOf(23)}@static2`);
     expect(await withoutHost.tenant()).toBe('blue');
-    await platform.ctl('host edit host22 --tenant blue');
+    await platform.ctl('host edit host22 --tenant blue --take-data');
     expect(await ofBlue.read('/self/node/password')).toBe('of-red');
   });
 

@@ -148,7 +148,11 @@ const STORIES: readonly Story[] = [
        boot_files_base64_wo = { user-data = "${BINARY.toString('base64')}" }`,
       { name: 'shared', files: ['user-data'], hosts: 0 },
     ],
-    drift: ['PUT', { tenant: 'other', cloudInit: { 'vendor-data': '#!/bin/by-hand' } }, 'vendor-data'],
+    drift: [
+      'PUT',
+      { tenant: 'other', takeData: true, cloudInit: { 'vendor-data': '#!/bin/by-hand' } },
+      'vendor-data',
+    ],
   },
   {
     type: 'metad_host',
@@ -188,7 +192,14 @@ const STORIES: readonly Story[] = [
     ],
     drift: [
       'PATCH',
-      { tenant: 'other', addresses: ['10.1.0.3'], rules: [], session: 'off', identity: { audiences: ['x'] } },
+      {
+        tenant: 'other',
+        takeData: true,
+        addresses: ['10.1.0.3'],
+        rules: [],
+        session: 'off',
+        identity: { audiences: ['x'] },
+      },
       '10.1.0.3',
     ],
   },

@@ -101,6 +101,9 @@ export const HANDOVER_LEVEL = 10;
 /** A write is refused if it passes a host, a profile or their data to another tenant: see tenant-data.ts. */
 export const TENANT_DATA_LEVEL = 10;
 
+/** An enrolled host starts without access rules, like any other host. */
+export const ENROLLS_WITHOUT_RULES_LEVEL = 10;
+
 /** The level that a store without a cluster reaches at its first write. Its log is replayed too, so this is fixed. */
 export const STANDALONE_LEVEL = 10;
 

@@ -48,20 +48,9 @@ export function hostShownBy({ mapping }: Pick<Grant, 'mapping'>): string | null 
   return hostNamedBy(mapping.find(([key]) => key === '/node')?.[1] ?? '');
 }
 
-/**
- * The first grant of a host from the API or `metadctl apply`. It has no rules, so each key that is added later is
- * readable.
- */
-export function defaultGrantWithoutRules(name: string): Grant {
+/** The first grant of a host. It has no rules, so the host can read exactly what its mapping leads to. */
+export function defaultGrant(name: string): Grant {
   return { mapping: [['/node', dataPathOf(name)]], rules: null };
-}
-
-/**
- * The first grant of a host from `metadctl host add` or the console. It has a rule, so a mapping key that is added
- * later is readable only with another rule. These tools add that rule.
- */
-export function defaultGrantWithRule(name: string): Grant {
-  return { ...defaultGrantWithoutRules(name), rules: [{ path: dataPathOf(name), mode: ALLOW }] };
 }
 
 /** All grants of a host. There is at least one. */

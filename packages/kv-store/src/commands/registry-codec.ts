@@ -272,7 +272,8 @@ function readProfileFlags(first: unknown, next: () => unknown): Pick<PutProfile,
 }
 
 function readSetFlag(value: unknown): true {
-  if (!readFlag(value)) throw new CommandFormatError('a command must omit the flag takesData unless it is set');
+  if (!readFlag(value))
+    throw new CommandFormatError('a command must omit the flag takesData unless it is set');
   return true;
 }
 

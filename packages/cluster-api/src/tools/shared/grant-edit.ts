@@ -17,6 +17,8 @@ export interface GrantFlags {
   readonly forbid?: readonly string[];
   /** The paths whose rules are removed. */
   readonly remove_rule?: readonly string[];
+  /** Removes the allowing rules first, so that the mapping decides again what is allowed. */
+  readonly reset_rules?: true | undefined;
 }
 
 /**
@@ -26,6 +28,13 @@ export interface GrantFlags {
  * again.
  */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
+  if (flags.reset_rules) {
+    const forbidden = withoutDerivedRules(grant.rules ?? []).flatMap(({ path, mode }) =>
+      mode === FORBID && !flags.remove_rule?.includes(path) ? path : [],
+    );
+    const reset = editGrant({ mapping: grant.mapping, rules: null }, { forbid: forbidden });
+    return editGrant(reset, { ...flags, reset_rules: undefined });
+  }
   const { path: keyEdits = [], allow = [], forbid = [], remove_rule: removedRulePaths = [] } = flags;
   const mapping = new Map(grant.mapping);
   if ([keyEdits, allow, forbid, removedRulePaths].every(({ length }) => length === 0))

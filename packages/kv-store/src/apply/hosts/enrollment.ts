@@ -1,5 +1,5 @@
-import { TENANT_BOUNDARY_LEVEL } from '../../commands/feature-level.ts';
-import { defaultGrantWithRule } from '../../commands/host-model.ts';
+import { ENROLLS_WITHOUT_RULES_LEVEL, TENANT_BOUNDARY_LEVEL } from '../../commands/feature-level.ts';
+import { ALLOW, dataPathOf, defaultGrant } from '../../commands/host-model.ts';
 import { MAX_HOST_PROFILES } from '../../commands/profile.ts';
 import { type EnrollHost, type HostRecord, networkNameOf, type PutHost } from '../../commands/registry.ts';
 import { indexName, lowerAscii, type RegistryView } from './registry-view.ts';
@@ -120,13 +120,15 @@ export function enrolledParts(
   registry: RegistryView,
   name: string,
   { network, uuid, vm, proof, nics, tags, files }: EnrollHost,
+  featureLevel: number,
 ): Pick<PutHost, 'addresses' | 'mapping' | 'rules' | 'files' | 'instanceId' | 'profiles' | 'tenant'> &
   Pick<HostRecord, 'enrolled'> {
   const settings = settingsOf(registry, network);
   return {
     enrolled: { network, uuid, vm, ...(proof && { proof }), ...(settings.enrollFqdn && { fqdn: true }) },
     addresses: nics.filter((nic) => networkNameOf(nic) === network),
-    ...defaultGrantWithRule(name),
+    ...defaultGrant(name),
+    ...(featureLevel < ENROLLS_WITHOUT_RULES_LEVEL && { rules: [{ path: dataPathOf(name), mode: ALLOW }] }),
     files,
     instanceId: uuid,
     profiles: profilesFor(settings, tags),

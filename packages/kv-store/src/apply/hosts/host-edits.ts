@@ -160,7 +160,11 @@ export class HostEdits {
     const [profiles, regranted]: [Set<string>, string[]] = [new Set(), []];
     const changed = this.records.changed();
     for (const { kind, name, stored, value } of changed) {
-      if (stored !== null && (kind === 'host' || kind === 'profile') && this.#featureLevel >= TENANT_DATA_LEVEL)
+      if (
+        stored !== null &&
+        (kind === 'host' || kind === 'profile') &&
+        this.#featureLevel >= TENANT_DATA_LEVEL
+      )
         noteLeftData(this, { kind, name, stored, value });
       if (kind === 'address') affectedClients.add(name);
       else if (kind === 'network') networks.add(name);

@@ -2,13 +2,7 @@ import { unreachable } from '@metad/raft-core';
 import type { ContentCommand, WriteCommand } from '../../commands/command.ts';
 import { isRegistryCommand } from '../../commands/command-table.ts';
 import { NEXT_GRANTS_LEVEL, TENANT_DATA_LEVEL } from '../../commands/feature-level.ts';
-import {
-  defaultGrantWithoutRules,
-  type HostGrants,
-  NO_GRANT,
-  narrowest,
-  nextGrant,
-} from '../../commands/host-model.ts';
+import { defaultGrant, type HostGrants, NO_GRANT, narrowest, nextGrant } from '../../commands/host-model.ts';
 import { byKind, inHostOrder } from '../../commands/mac-address.ts';
 import { profilePathOf } from '../../commands/profile.ts';
 import type { ProfileCommand, ProfileRecord } from '../../commands/registry.ts';
@@ -161,7 +155,7 @@ export class HostPlan {
     const { name } = command;
     const found = this.#hosts.host(name);
     if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
-    const host = found ?? { ...this.#hosts.newLife(), parked: defaultGrantWithoutRules(name) };
+    const host = found ?? { ...this.#hosts.newLife(), parked: defaultGrant(name) };
     const present = byKind(host.addresses);
     const addresses = [...(command.addresses ?? present.addresses), ...(command.macs ?? present.macs)];
     const given = [...(command.addresses ?? []), ...(command.macs ?? [])];
@@ -182,7 +176,7 @@ export class HostPlan {
     let life = this.#hosts.newLife();
     while (stored.row('host', enrolledNameOf(life.id))) life = this.#hosts.newLife();
     const name = enrolledNameOf(life.id);
-    const { enrolled, ...parts } = enrolledParts(stored, name, command);
+    const { enrolled, ...parts } = enrolledParts(stored, name, command, this.#featureLevel);
     return this.#change(name, { ...life, parked: NO_GRANT, enrolled }, parts);
   }
 

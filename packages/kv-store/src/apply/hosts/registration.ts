@@ -1,6 +1,6 @@
 import { type ContentCommand, isUndo, type Operations, type WriteCommand } from '../../commands/command.ts';
 import { HOSTS_LEVEL } from '../../commands/feature-level.ts';
-import { defaultGrantWithoutRules } from '../../commands/host-model.ts';
+import { defaultGrant } from '../../commands/host-model.ts';
 import type { Grant, PutHost } from '../../commands/registry.ts';
 import type { SettingsTable } from '../settings/settings-table.ts';
 import type { HostEdits } from './host-edits.ts';
@@ -96,6 +96,6 @@ function isSelfContained({ creates, takesOver, mapping, rules }: PutHost): boole
 
 /** The grant (mapping and rules) of each address of a new host, as it would be read from the rows. */
 export function firstGrantOf(host: PutHost): Grant {
-  const { mapping, rules } = withParts(defaultGrantWithoutRules(host.name), host);
+  const { mapping, rules } = withParts(defaultGrant(host.name), host);
   return mapping.length <= 1 ? { mapping, rules } : sortedGrant({ mapping: [...new Map(mapping)], rules });
 }

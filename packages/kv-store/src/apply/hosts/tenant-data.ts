@@ -29,16 +29,21 @@ export function findTenantConflict(
   operations: readonly ContentCommand[],
   { records, rows }: HostEdits,
 ): HostConflict | null {
-  const removedProfiles = new Set(operations.flatMap((one) => (one.type === 'deleteProfile' ? one.name : [])));
+  const removedProfiles = new Set(
+    operations.flatMap((one) => (one.type === 'deleteProfile' ? one.name : [])),
+  );
   for (const put of operations) {
     if ((put.type !== 'putHost' && put.type !== 'putProfile') || put.takesData) continue;
     const kind = put.type === 'putHost' ? 'host' : 'profile';
     const path = pathOf(kind, put.name);
-    const before = records.wasStored(kind, put.name) ? ownerIn(records.stored.row(kind, put.name)?.value) : null;
+    const before = records.wasStored(kind, put.name)
+      ? ownerIn(records.stored.row(kind, put.name)?.value)
+      : null;
     const tenant = before?.tenant ?? records.stored.row('left', path)?.value;
     const after = tenant ? ownerIn(records.get(kind, put.name)) : null;
     if (!tenant || after === null || after.tenant === tenant) continue;
-    const isKept = before !== null && (kind === 'host' ? before.id === after.id : !removedProfiles.has(put.name));
+    const isKept =
+      before !== null && (kind === 'host' ? before.id === after.id : !removedProfiles.has(put.name));
     if (isKept) return { cause: 'otherTenant', host: path, address: tenant };
     if (rows.hasData(path) && !replacesData(operations, path))
       return { cause: 'tenantLeftData', host: path, address: tenant };
@@ -49,7 +54,12 @@ export function findTenantConflict(
 /** Notes whose data remain, if this change removes a host or a profile. Call it after the data are written. */
 export function noteLeftData(
   { records, rows }: HostEdits,
-  { kind, name, stored, value }: { kind: 'host' | 'profile'; name: string; stored: string; value: string | null },
+  {
+    kind,
+    name,
+    stored,
+    value,
+  }: { kind: 'host' | 'profile'; name: string; stored: string; value: string | null },
 ): void {
   const owner = ownerIn(value) === null ? ownerIn(stored) : null;
   const path = pathOf(kind, name);

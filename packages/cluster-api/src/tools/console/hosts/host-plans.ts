@@ -1,7 +1,7 @@
 import {
   allAddressesOf,
   dataPathOf,
-  defaultGrantWithRule,
+  defaultGrant,
   MAX_HOST_ADDRESSES,
   MAX_HOST_PROFILES,
   networkNameOf,
@@ -178,8 +178,8 @@ async function haveFiles(profiles: readonly string[], { client, signal }: PlanCo
 
 /**
  * Returns the grant with which a new host starts: a copy of the grant of the host `template`, or else the default. The
- * default maps the key `node` to `/nodes/NAME`, and has one rule, which allows that path. A host that leaves a `range`
- * gets that key in addition to the grant of the range.
+ * default maps the key `node` to `/nodes/NAME`. A host that leaves a `range` gets that key in addition
+ * to the grant of the range.
  */
 export function initialGrantOf(
   name: string,
@@ -187,7 +187,7 @@ export function initialGrantOf(
   range: ManagedRange | null,
 ): Grant {
   if (template !== null) return copyGrant(grantOf(template), { original: template.name, name });
-  const own = fromStored(defaultGrantWithRule(name));
+  const own = fromStored(defaultGrant(name));
   return range === null ? own : editGrant(grantOf(range), { path: [...own.mapping] });
 }
 

@@ -1,9 +1,9 @@
-import { TAKE_DATA } from '../hosts/host-flags.ts';
 import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { TAKE_DATA } from '../hosts/host-flags.ts';
 import { allProfiles } from '../hosts/profiles.ts';
 import type { ApplyFlags, InputFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';

@@ -98,7 +98,11 @@ export async function apply(
   flags: ApplyFlags,
   session: ManageSession,
 ): Promise<boolean> {
-  const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false, takeData: flags.take_data };
+  const options = {
+    prune: flags.prune ?? [],
+    takesOver: flags.take_over ?? false,
+    takeData: flags.take_data,
+  };
   if (flags.literal) desired.isLiteral = true;
   desired.warnings.forEach(session.warn);
   const plan = await makePlan(desired, options, session);

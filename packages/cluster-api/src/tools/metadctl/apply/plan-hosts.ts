@@ -3,7 +3,7 @@ import {
   allAddressesOf,
   allNetworksOf,
   byKind,
-  defaultGrantWithoutRules,
+  defaultGrant,
   FORBID,
   isMacClient,
   networkNameOf,
@@ -251,7 +251,7 @@ export class HostPlanner {
           record,
           conditions: [unchanged('host', `/${name}`, false)],
         };
-    const initialGrant = record ? undefined : fromStored(defaultGrantWithoutRules(name));
+    const initialGrant = record ? undefined : fromStored(defaultGrant(name));
     const edit = (grant: Grant) => mergeGrant(grant, wanted);
     const staysWithHost = (address: string) =>
       !this.#desiredOwners.has(address) && !this.#desired.sharedAddresses.has(address);

@@ -54,7 +54,10 @@ export function planProfiles(
         content && planBootFiles(path, { record: null, stored }, { content, keepsOtherFiles: false });
       // A new profile is written early, before the hosts that get it. An existing one changes in the later phase
       // `data`, so that its new files don't reach a host that loses the profile in the phase `access`.
-      const step = stepOf(before ? PHASE.data : PHASE.access, planProfile(present, { ...wanted, takeData, boot }));
+      const step = stepOf(
+        before ? PHASE.data : PHASE.access,
+        planProfile(present, { ...wanted, takeData, boot }),
+      );
       if (step.differences.length > 0) steps.push({ ...step, subject: `profiles/${name}` });
     } else if (isPruned) {
       desired.expectSafeToPrune(`/profiles/${name}`, `the profile ${name}`);

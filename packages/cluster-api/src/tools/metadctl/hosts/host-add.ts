@@ -1,4 +1,4 @@
-import { defaultGrantWithRule, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { defaultGrant, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { Command } from 'commander';
 import { fromStored, type Grant, grantForNewAddress, isEmpty } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
@@ -77,7 +77,7 @@ async function planAddition(
   // A host without any grant starts with the default: it may read its own data. Otherwise a new address starts with the
   // grant that the cluster would give it.
   const hasNoGrant = before.addressGrants.length === 0 && isEmpty(firstGrant(before));
-  const initialGrant = hasNoGrant ? fromStored(defaultGrantWithRule(name)) : undefined;
+  const initialGrant = hasNoGrant ? fromStored(defaultGrant(name)) : undefined;
   const addressGrants = [
     ...before.addressGrants.map((one) => ({ address: one.address, ...edit(one) })),
     ...newAddresses.map((address) => ({

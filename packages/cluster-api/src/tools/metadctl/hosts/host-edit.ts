@@ -66,6 +66,10 @@ export function editCommand(options: ProgramOptions): Command {
     .option('--of_tenant <name>', 'Edit all hosts that belong to this tenant', parseFilter);
   return addHostOptions(edit)
     .option(...REMOVE_RULE)
+    .option(
+      '--reset_rules',
+      'Let the host read exactly the paths in its /self mapping, by removing its other allow rules. Forbid rules stay',
+    )
     .option(...REMOVE_FILE_OPTION)
     .addOption(
       new Option('--remove_identity', 'Stop issuing identity tokens (JWTs) to the host').conflicts([

@@ -29,7 +29,9 @@ import {
   expectMerge,
   type HostFlags,
   noMergeOption,
-  REMOVE_FILE_OPTION, TAKE_DATA } from '../hosts/host-flags.ts';
+  REMOVE_FILE_OPTION,
+  TAKE_DATA,
+} from '../hosts/host-flags.ts';
 import { allProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
 interface SetFlags

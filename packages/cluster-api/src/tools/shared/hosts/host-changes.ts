@@ -1,4 +1,4 @@
-import { byKind, defaultGrantWithoutRules, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { byKind, defaultGrant, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, BootFile, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type HostMembers, membersOf } from '@metad/metad-api/internal/host-members';
 import { type Difference, recordDifferences } from '../differences.ts';
@@ -114,9 +114,9 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
     ...settings,
     ...((isNew || addresses.join() !== old.addresses.join()) && { addresses }),
     ...(macs.join() !== old.macs.join() && { macs }),
-    // The cluster gives a new host `defaultGrantWithoutRules` (its own data, and no rules), so that grant need not be sent.
+    // The cluster gives a new host `defaultGrant`, so that grant need not be sent.
     ...(hostGrant &&
-      !(isNew && isSame(hostGrant, fromStored(defaultGrantWithoutRules(name)))) &&
+      !(isNew && isSame(hostGrant, fromStored(defaultGrant(name)))) &&
       grantDocument(hostGrant)),
     ...(next.length > 0 && {
       next: Object.fromEntries(next.map(([network, grant]) => [network, grantDocument(grant)])),

@@ -89,7 +89,7 @@ export async function reviewTenantChanges(
       });
     if (ofHosts)
       warnings.push(
-        `${ofHosts}, which keep their tenant; to hand a host over, run metadctl host edit HOST --tenant NAME`,
+        `${ofHosts}, which keep their tenant; to hand a host over, run metadctl host edit HOST --tenant NAME --take-data`,
       );
     if (ofVms && refusesVms)
       warnings.push(`${ofVms}, which are not enrolled; to hand a VM over, run metadctl host enroll NIC`);

@@ -60,7 +60,7 @@ test("the host has the VM's NICs in the network, its UUID, its name, and the lis
     enrolled: { network: 'red', uuid: vm.uuid, vm: vm.name },
     macs: nics.slice(0, 2),
     profiles: ['base', 'web'],
-    rules: [{ path: `/nodes/${hostIn(answer)}`, mode: 1 }],
+    rules: null,
   });
   expect([host?.identity, host?.tenant]).toEqual([undefined, undefined]);
   const metaData = await cluster.ask({ ...vm, nics: [nicOf(2)] }, '/openstack/latest/meta_data.json', {

@@ -22,7 +22,8 @@ describe.each([
     for (const body of [BLUE, { ...BLUE, data: {} }, { ...BLUE, takeData: false }, { ...fields, tenant: '' }])
       await refused(409, BELONGS, PUT, body);
     await refused(409, BELONGS, 'POST /v1/batch-preview', { do: [{ put: route, value: BLUE }] });
-    for (const body of [fields, { ...fields, tenant: 'red' }, { ...BLUE, takeData: true }]) await must(PUT, body);
+    for (const body of [fields, { ...fields, tenant: 'red' }, { ...BLUE, takeData: true }])
+      await must(PUT, body);
     expect([await get(route), await get(DATA)]).toMatchObject([{ tenant: 'blue' }, { password: 'of red' }]);
   });
 
