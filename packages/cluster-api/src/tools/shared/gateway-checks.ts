@@ -77,7 +77,7 @@ const PROBLEMS: Readonly<
   unserved: {
     label: 'unserved VMs',
     remedy: (name) =>
-      `see the reasons in metadctl gateway show ${name}. If the network of these VMs is not assigned to the gateway, run metadctl gateway assign ${name} --network NETWORK=BRIDGE, or install a configuration file that lists the network. If the VMs need no metadata, see docs/operations/gateways.md#unserved-vms`,
+      `see the reasons in metadctl gateway show ${name}. If the network of these VMs is not assigned to the gateway, run metadctl gateway assign ${name} --network NETWORK=BRIDGE or --like GATEWAY, or install a configuration file that lists the network. If the VMs need no metadata, see docs/operations/gateways.md#unserved-vms`,
   },
 };
 

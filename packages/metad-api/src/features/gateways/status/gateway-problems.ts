@@ -54,11 +54,19 @@ export function silenceOf(last: GatewayEndpoint | undefined): GatewayProblem {
   return { kind: 'silent', message: formatList('is silent; its VMs were', vms) || 'is silent' };
 }
 
+/** Whether a bridge or VLAN that this gateway manages has a network on any gateway. */
+type SegmentTest = (segment: string) => boolean;
+
 /** Returns the problems of a gateway that is not silent. */
 export function problemsOf(
   endpoints: readonly GatewayEndpoint[],
   gateways: GatewayContacts,
-  { duplicates, unserved, moves }: Record<'duplicates' | 'unserved' | 'moves', readonly string[]>,
+  {
+    duplicates,
+    unserved,
+    moves,
+    isAssigned,
+  }: Record<'duplicates' | 'unserved' | 'moves', readonly string[]> & { readonly isAssigned: SegmentTest },
 ): GatewayProblem[] {
   const bodies = endpoints.flatMap(
     ({ report, confirmedAt }) => (gateways.isRecent(confirmedAt) && report?.body) || [],
@@ -97,7 +105,10 @@ export function problemsOf(
       bodies.flatMap(({ assignment }) => assignment?.refused ?? []),
     ),
     unserved: [
-      formatList('does not serve the running VMs', bodies.flatMap(unservedVmsOf)),
+      formatList(
+        'does not serve the running VMs',
+        bodies.flatMap((body) => unservedVmsOf(body, isAssigned)),
+      ),
       formatList('does not serve running VMs with the MAC addresses or UUIDs of the hosts', unserved),
     ]
       .filter(Boolean)
@@ -115,11 +126,13 @@ export function problemsOf(
 
 /**
  * Lists the running VMs that should get metadata and do not, with or without a host. A NIC that has never been in one of the
- * gateway's networks, such as a macvtap NIC, is not a problem. If the gateway cannot read a VM's NICs, the row has no MAC address.
+ * gateway's networks, such as a macvtap NIC, is not a problem, unless other gateways have a network on its bridge or VLAN. If
+ * the gateway cannot read a VM's NICs, the row has no MAC address.
  */
-function unservedVmsOf({ unserved }: GatewayReport['body']): string[] {
-  return unserved.flatMap(({ name, mac, state, network, pinnedNetwork, newNetwork }) => {
-    const isProblem = pinnedNetwork || (state === 'unserved' && (network || newNetwork || !mac));
+function unservedVmsOf({ unserved }: GatewayReport['body'], isAssigned: SegmentTest): string[] {
+  return unserved.flatMap(({ name, mac, state, network, segment = '', pinnedNetwork, newNetwork }) => {
+    const isProblem =
+      pinnedNetwork || (state === 'unserved' ? network || newNetwork || !mac : isAssigned(segment));
     // A tap without a name and a MAC address may not belong to a VM.
     return isProblem && (name || mac) ? quote(name || mac) : [];
   });

@@ -224,7 +224,8 @@ export class GatewayWatch {
   #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
     const { gatewayContacts, clock } = this.#parts;
     const duplicates = findDuplicates(gatewayContacts);
-    const { assignees } = this.#parts.gateways.assignments(view);
+    const { assignees, segments } = this.#parts.gateways.assignments(view);
+    const keys = Map.groupBy(this.#parts.gateways.keys(view), ({ name }) => name);
     return gateways.flatMap((known) => {
       const { name, endpoints, removed, markedOff } = known;
       if (removed && endpoints.length === 0) return [];
@@ -236,6 +237,10 @@ export class GatewayWatch {
               duplicates: duplicates.get(name) ?? [],
               unserved: this.#unserved.at(endpoints),
               moves: this.#movesOf(view, known),
+              isAssigned: (segment) => {
+                const found = segments.get(segmentId({ bridge: segment.replace(/:(?=\d+$)/, 'v') }));
+                return Boolean(found?.holders && keys.get(name)?.some((key) => key.manages(found.bridge)));
+              },
             });
       const status = { name, state, problems, removed, markedOff, ...summaryOf(endpoints, clock.now()) };
       const assignment = removed ? null : this.#assignmentOf(status, assignees.get(name));

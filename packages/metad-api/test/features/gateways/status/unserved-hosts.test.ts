@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAC } from '../../../support/assigning-cluster.ts';
+import { AssigningCluster, MAC } from '../../../support/assigning-cluster.ts';
 import { GatewayCluster, TICK_MS } from '../../../support/gateway-cluster.ts';
 import { guideVm } from '../../../support/test-gateway.ts';
 
@@ -43,3 +43,26 @@ test('a host is found even if many other networks have its MAC address', async (
   await cluster.manage('PUT', '/v1/hosts/web', { macs: [`${MAC}@red`] });
   expect(await message()).toMatch(/the hosts web$/);
 });
+
+test.each([
+  ['a managed VLAN with a network on another gateway', 'br1:20', ['br*'], true],
+  ["Proxmox's bridge for that VLAN", 'br1v20', ['br*'], true],
+  ['a managed VLAN without a network', 'br1:30', ['br*'], false],
+  ['a VLAN whose network was withdrawn', 'br1:21', ['br*'], false],
+  ['a bridge that this gateway does not manage', 'br1:20', ['tn-*'], false],
+])(
+  'the problems of a gateway without an assignment, for a VM on %s',
+  async (_, segment, managed, isProblem) => {
+    const cluster = new AssigningCluster();
+    await cluster.join('old');
+    const add = ['red', 'blue'].map((network, at) => ({ network, bridge: 'br1', vlan: 20 + at }));
+    for (const change of [{ add }, { remove: [{ network: 'blue' }] }])
+      expect(await cluster.assign(change)).toMatchObject({ status: 200 });
+    const added = await cluster.join('new', managed);
+    added.report = { unserved: [{ ...NIC, state: 'ignored', segment }] };
+    await cluster.pass(TICK_MS);
+    expect((await cluster.show('new')).problems).toEqual(
+      isProblem ? [{ kind: 'unserved', message: 'does not serve the running VMs "vm"' }] : [],
+    );
+  },
+);
