@@ -1,3 +1,4 @@
+import { StringDecoder } from 'node:string_decoder';
 import { onTestFinished } from 'vitest';
 import { waitFor } from '../../../../test/wait-for.ts';
 import type { EventSink } from '../../src/core/http/api-request.ts';
@@ -17,6 +18,8 @@ export class TestStream implements EventSink {
   isEnded = false;
   isCut = false;
   fields: readonly string[] = [];
+  /** A chunk can end within a character. */
+  readonly #decoder = new StringDecoder();
   #isReading = true;
   #onWritable: (() => void) | null = null;
   readonly #gone = new AbortController();
@@ -60,7 +63,7 @@ export class TestStream implements EventSink {
   }
 
   write(chunk: string | Buffer): boolean {
-    this.chunks.push(chunk.toString());
+    this.chunks.push(this.#decoder.write(chunk));
     return this.#isReading;
   }
 

@@ -9,6 +9,7 @@ import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { createMetadApps, type MetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { withNetworks } from '../../support/network-clients.ts';
+import { MULTI_BYTE, useSmallBuffers } from '../../support/small-buffers.ts';
 import { askMetadata, ManualClock, settle } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
 import { PATCH_WORLDS, WORLDS, type World } from '../../support/wait-worlds.ts';
@@ -40,8 +41,10 @@ test.for([...PATCH_WORLDS, ...WORLDS])(
   '$name: a patched copy equals a plain read at its version, and a patch has no other names',
   async (world) => {
     const totals = { patches: 0, nulls: 0 };
+    const buffers = useSmallBuffers();
     await fc.assert(
       fc.asyncProperty(world.start, stepsIn(world), async (start, steps) => {
+        buffers.next();
         const run = new Run(world, totals);
         try {
           await run.begin(start);
@@ -264,7 +267,10 @@ class Run {
 /** With values of one character, few patches would be smaller than their documents. */
 function withLongValues(command: ContentCommand): ContentCommand {
   if (command.type !== 'merge' || command.tree !== 'data') return command;
-  return { ...command, leaves: command.leaves.map(([path, value]) => [path, value.repeat(40)]) };
+  return {
+    ...command,
+    leaves: command.leaves.map(([path, value]) => [path, (value + MULTI_BYTE).repeat(20)]),
+  };
 }
 
 function describe({ kind, client, path }: Follower): string {

@@ -13,6 +13,7 @@ import { BOOT_VIEWS } from '../../../src/features/boot-files/boot-files.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { naiveView } from '../../support/naive-view.ts';
+import { MULTI_BYTE, useSmallBuffers } from '../../support/small-buffers.ts';
 import { askMetadata, ManualClock, versionOf } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
 import { readWhole, renderWhole } from '../../support/whole-reads.ts';
@@ -46,7 +47,7 @@ function startData(padding: number): Leaf[] {
     ...['/own/a/ip', '/own/a-b', '/own/new/x', '/self/x', '/c/env'],
     ...MEMBERS.slice(-14).map((name) => `/top${name}`),
   ];
-  return paths.map((path) => [path, `${path}${'€\n'.repeat(padding)}`]);
+  return paths.map((path) => [path, `${path}${`${MULTI_BYTE}\n`.repeat(padding * 0.37)}`]);
 }
 
 const member = fc.constantFrom('a', 'a', 'a-b', 'a-b', '0', '8', 'new', ...AWKWARD);
@@ -122,7 +123,11 @@ const command = fc.oneof(
     arbitrary: fc
       .tuple(dataPath, fc.nat())
       .map(
-        ([path, n]): ContentCommand => ({ type: 'merge', tree: 'data', leaves: [[path, `${path}=${n}`]] }),
+        ([path, n]): ContentCommand => ({
+          type: 'merge',
+          tree: 'data',
+          leaves: [[path, `${path}=${MULTI_BYTE}${n}`]],
+        }),
       ),
   },
   fc
@@ -166,6 +171,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
     vi.spyOn(Listing.prototype, 'with'),
   ];
   onTestFinished(() => void vi.restoreAllMocks());
+  const buffers = useSmallBuffers();
   const counts = { runs: 0, longReads: 0, overtaken: 0, updates: 0 };
   const property = fc.asyncProperty(
     fc.record({
@@ -177,6 +183,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
       maxCachedClients: fc.constantFrom(2, 1000),
     }),
     async ({ padding, grants, steps, resources, ...limits }) => {
+      buffers.next(padding / 100);
       const replica = new InProcessReplica();
       const settings = { ...DEFAULT_METAD_SETTINGS, ...limits };
       const apps = createMetadApps({ barrierSpacingMs: 0, replica, settings, clock: new ManualClock() });
