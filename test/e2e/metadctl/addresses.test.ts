@@ -171,7 +171,7 @@ test('a DHCP hook binds and releases with the scope "addresses" alone', async ()
   await must('host bind guest 10.0.6.1@blue', hook);
   expect(await stored('guest')).toMatchObject({
     addresses: ['10.0.6.1@blue'],
-    rules: [{ path: '/nodes/guest', mode: 1 }],
+    rules: null,
   });
   const refusals = ['guest 10.0.6.2@blue', 'guest 10.0.6.2@blue --take-over', 'star 10.0.6.3@blue'];
   const refused: Ran[] = [];

@@ -59,7 +59,7 @@ test('find out who changed a value', LONG_ONLY, async () => {
 test('see what a host sees, and why', LONG_ONLY, async () => {
   expect(await run('explain', 'web-77')).toBe(`web-77 (10.0.0.77)
         PATH                        VALUES  DECIDED BY
-sees    /self/node → /nodes/web-77  2       rule 1: allow /nodes/web-77
+sees    /self/node → /nodes/web-77  2       mapping: /self/node → /nodes/web-77
 hidden  all other paths                     nothing allows them
 `);
 });
