@@ -314,6 +314,22 @@ components:
             - election_timeout
             - propose_timeout
           description: The node's timeout settings, which must be long enough for the round trips between voters
+        guest_settings:
+          type: object
+          properties:
+            xff:
+              type: boolean
+            trusted_proxies:
+              type: array
+              items:
+                type: string
+            neutron_secret:
+              type: boolean
+          required:
+            - xff
+            - trusted_proxies
+            - neutron_secret
+          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set
         snapshots_to:
           type: array
           items:
@@ -828,6 +844,7 @@ components:
         - slow
         - round_trips_ms
         - timeouts_ms
+        - guest_settings
         - snapshots_to
         - write_obstacles
         - passed_over

@@ -61,7 +61,7 @@ components:
           description: The suggested next step, as human-readable text
         remedy:
           type: string
-          description: "The suggested next step, as a code for programs: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater. Later releases may add codes"
+          description: "The suggested next step, as a code for programs: takeOver, takeData, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater. Later releases may add codes"
       required:
         - cause
       description: The structured parts of an error or warning. The wording of messages may change in any release
@@ -212,6 +212,9 @@ components:
         merge:
           type: boolean
           description: Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles, instead of replacing them. Needs the scope "admin"
+        takeData:
+          type: boolean
+          description: Let the tenant change, or keep the data of another tenant's removed record of this name
       additionalProperties: false
     RangePage:
       type: object
@@ -733,6 +736,9 @@ components:
         takeOver:
           type: boolean
           description: Reassign the addresses to this host if they are already in use
+        takeData:
+          type: boolean
+          description: Let the tenant change, or keep the data of another tenant's removed record of this name
       required:
         - addresses
       additionalProperties: false
@@ -838,6 +844,9 @@ components:
         takeOver:
           type: boolean
           description: Reassign the addresses to this host if they are already in use
+        takeData:
+          type: boolean
+          description: Let the tenant change, or keep the data of another tenant's removed record of this name
       additionalProperties: false
     FleetCounts:
       type: object
@@ -3062,6 +3071,22 @@ components:
             - election_timeout
             - propose_timeout
           description: The node's timeout settings, which must be long enough for the round trips between voters
+        guest_settings:
+          type: object
+          properties:
+            xff:
+              type: boolean
+            trusted_proxies:
+              type: array
+              items:
+                type: string
+            neutron_secret:
+              type: boolean
+          required:
+            - xff
+            - trusted_proxies
+            - neutron_secret
+          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set
         snapshots_to:
           type: array
           items:
@@ -3576,6 +3601,7 @@ components:
         - slow
         - round_trips_ms
         - timeouts_ms
+        - guest_settings
         - snapshots_to
         - write_obstacles
         - passed_over
@@ -3912,6 +3938,22 @@ components:
             - election_timeout
             - propose_timeout
           description: The node's timeout settings, which must be long enough for the round trips between voters
+        guest_settings:
+          type: object
+          properties:
+            xff:
+              type: boolean
+            trusted_proxies:
+              type: array
+              items:
+                type: string
+            neutron_secret:
+              type: boolean
+          required:
+            - xff
+            - trusted_proxies
+            - neutron_secret
+          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set
         snapshots_to:
           type: array
           items:

@@ -85,6 +85,10 @@ export interface ClusterStatus {
   readonly round_trips_ms: ById<number | null>;
   /** The settings that must allow for the round trips. */
   readonly timeouts_ms: { readonly election_timeout: number; readonly propose_timeout: number };
+  /** The settings by which the node identifies guests. `neutron_secret` tells only whether it is set. */
+  readonly guest_settings?:
+    | { readonly xff: boolean; readonly trusted_proxies: readonly string[]; readonly neutron_secret: boolean }
+    | undefined;
   /** On the leader: the members that are waiting for a snapshot. */
   readonly snapshots_to?: readonly number[];
   /** On the leader: the voters that do not count toward a quorum for writes, each with the reason. */

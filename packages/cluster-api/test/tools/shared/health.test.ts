@@ -447,6 +447,30 @@ test.for<[string, Situation, Said]>([
     { 'warning leader': /^node 2 has a higher leader_priority .* repeatedly lost .* => check the disk/ },
   ],
   [
+    'a learner does not have the xff of the voters',
+    {
+      all: { guest_settings: { xff: true, trusted_proxies: [], neutron_secret: false } },
+      reports: { 4: { guest_settings: { xff: false, trusted_proxies: [], neutron_secret: false } } },
+    },
+    {
+      'warning proxies':
+        /: xff is on with no trusted_proxies on node 1, node 2, node 3; xff is off on node 4 => give all/,
+    },
+  ],
+  [
+    'one voter has a Neutron secret, the proxies differ only in their order, and one node does not tell',
+    {
+      all: { guest_settings: { xff: true, trusted_proxies: ['::1', '10.0.0.2'], neutron_secret: false } },
+      reports: {
+        2: { guest_settings: { xff: true, trusted_proxies: ['10.0.0.2', '::1'], neutron_secret: true } },
+        3: { guest_settings: undefined },
+      },
+    },
+    {
+      'warning proxies': /: neutron_secret is not set on node 1, node 4; neutron_secret is set on node 2 =>/,
+    },
+  ],
+  [
     'the state is full',
     reporting(1, { state_bytes: 2048, max_state_bytes: 2048 }),
     { writes: /state is full.*node 1.* => delete data, or raise max_state_size/ },

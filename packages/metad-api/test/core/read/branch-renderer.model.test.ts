@@ -120,15 +120,13 @@ const setRules = fc
 const command = fc.oneof(
   {
     weight: 3,
-    arbitrary: fc
-      .tuple(dataPath, fc.nat())
-      .map(
-        ([path, n]): ContentCommand => ({
-          type: 'merge',
-          tree: 'data',
-          leaves: [[path, `${path}=${MULTI_BYTE}${n}`]],
-        }),
-      ),
+    arbitrary: fc.tuple(dataPath, fc.nat()).map(
+      ([path, n]): ContentCommand => ({
+        type: 'merge',
+        tree: 'data',
+        leaves: [[path, `${path}=${MULTI_BYTE}${n}`]],
+      }),
+    ),
   },
   fc
     .oneof(dataPath, dataPath, dataPath, wide)

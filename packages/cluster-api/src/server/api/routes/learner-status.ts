@@ -41,6 +41,10 @@ const REPORTED = z.object({
   slow: shape.slow,
   round_trips_ms: shape.round_trips_ms,
   timeouts_ms: shape.timeouts_ms,
+  guest_settings: shape.guest_settings
+    .extend({ trusted_proxies: z.array(TEXT).max(1000) })
+    .optional()
+    .catch(undefined),
   clock_skew_ms: shape.clock_skew_ms,
   comparison_overdue: shape.comparison_overdue,
   damage: TEXT.nullable(),

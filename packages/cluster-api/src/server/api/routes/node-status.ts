@@ -187,6 +187,11 @@ function healthOf(membership: Membership, parts: StatusParts) {
       election_timeout: config.electionTimeoutMs,
       propose_timeout: config.limits.proposeTimeoutMs,
     },
+    guest_settings: {
+      xff: config.xff,
+      trusted_proxies: [...config.trustedProxies],
+      neutron_secret: Boolean(config.neutronSecrets?.length),
+    },
     leader_priority: config.leaderPriority ?? 0,
     state_bytes: parts.store.state.bytes,
     max_state_bytes: config.limits.maxStateBytes,

@@ -230,6 +230,11 @@ const TYPED = {
   timeouts_ms: z
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
     .describe("The node's timeout settings, which must be long enough for the round trips between voters"),
+  guest_settings: z
+    .object({ xff: z.boolean(), trusted_proxies: z.array(z.string()), neutron_secret: z.boolean() })
+    .describe(
+      'The settings by which the node identifies guests. `neutron_secret` tells only whether it is set',
+    ),
   snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
   write_obstacles: byId(z.enum(WRITE_OBSTACLES)).describe(
     'On the leader: the voters that do not count toward a quorum for writes, each with the reason',
@@ -337,6 +342,7 @@ export const MEMBER_STATUS = z
       write_obstacles: true,
       passed_over: true,
       leader_priority: true,
+      guest_settings: true,
       exposures: true,
       console_url: true,
       strays: true,

@@ -42,7 +42,8 @@ test.for<[profile: object, network: object, warning: RegExp]>([
     await cluster.manage('PUT', '/v1/profiles/base', BASE);
     await cluster.manage('PUT', '/v1/profiles/web', profile);
     expect(await warningsOf('PUT', '/v1/networks/lan', network)).toMatch(warning);
-    const mend = () => cluster.manage('PUT', '/v1/profiles/web', { tenant: '', takeData: true, cloudInit: {} });
+    const mend = () =>
+      cluster.manage('PUT', '/v1/profiles/web', { tenant: '', takeData: true, cloudInit: {} });
     expect((await mend()).headers.get(WARNING_HEADER)).toBeNull();
     expect(await warningsOf('PUT', '/v1/profiles/web', profile)).toMatch(warning);
     expect(await warningsOf('POST', '/v1/undo', { version: versionOf(await mend()) })).toMatch(warning);
