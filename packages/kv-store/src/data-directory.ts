@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { LogId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import {
@@ -10,7 +10,7 @@ import {
   positionFromLog,
   removePlaceholdersExcept,
 } from './damaged-state.ts';
-import { uriOf, withIndexInMemory } from './files/database.ts';
+import { HAS_URIS, refuseLink, uriOf, withIndexInMemory } from './files/database.ts';
 import {
   copyPrivately,
   createPrivately,
@@ -77,6 +77,12 @@ export function removeUnusedStates(
   removePlaceholdersExcept(dataDir, aside?.placeholderFile);
 }
 
+/** Throws a StoreError if the log or a state is a symbolic link. */
+export function refuseLinks(dataDir: string): void {
+  for (const name of ['log.db', ...stateGenerations(dataDir).map(stateFileName)])
+    refuseLink(join(dataDir, name));
+}
+
 /** The files of one data directory. */
 export interface OpenFiles {
   readonly log: LogStore;
@@ -97,6 +103,7 @@ interface OpenOptions {
  * loses nothing. With `repairs`, sets a damaged state aside if the node can repair it.
  */
 export function openFiles(dataDir: string, { repairs, isDiskFull, onStep }: OpenOptions): OpenFiles {
+  refuseLinks(dataDir);
   refuseLostLog(dataDir);
   const stop = readLastStop(dataDir);
   const log = LogStore.open(join(dataDir, 'log.db'), { committedAtStop: stop?.committed });
@@ -204,7 +211,17 @@ function unlessStale<T>(stateFile: string, open: () => T): T {
 
 /** The last applied index of a state without its write-ahead log; 0 if that is unreadable. */
 export function appliedInMainFile(stateFile: string): number {
-  return withApplied(uriOf(stateFile, 'immutable=1'), (applied) => applied?.index ?? 0);
+  const indexIn = (file: string) => withApplied(file, (applied) => applied?.index ?? 0);
+  if (HAS_URIS) return indexIn(uriOf(stateFile, 'immutable=1'));
+  // Only a URI makes SQLite ignore the write-ahead log, so read a copy that has none.
+  const copy = join(dirname(stateFile), COPY_PART);
+  try {
+    removeDatabase(copy);
+    if (existsSync(stateFile)) namingFile(copy, () => copyPrivately(stateFile, copy));
+    return indexIn(copy);
+  } finally {
+    removeDatabase(copy);
+  }
 }
 
 /**

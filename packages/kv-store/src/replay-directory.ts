@@ -5,6 +5,7 @@ import {
   appliedInMainFile,
   checkTogether,
   reasonOf,
+  refuseLinks,
   stateFileName,
   stateGenerations,
   withApplied,
@@ -46,6 +47,7 @@ export function replayDirectory(
   scratch: string,
   backups: readonly string[] = [],
 ): ReplayedState {
+  refuseLinks(dataDir);
   refuseLocked(join(dataDir, 'log.db'));
   const stop = readLastStop(dataDir);
   const wal = inspectWal(join(dataDir, 'log.db'), stop?.committed ?? 0);

@@ -1,4 +1,4 @@
-import { accessSync, constants } from 'node:fs';
+import { accessSync, constants, lstatSync, readlinkSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { assert } from '@metad/raft-core';
 import Database from 'better-sqlite3';
@@ -7,8 +7,26 @@ import { type Pragma, setPragmas } from './pragmas.ts';
 import { findSchemaDamage, type Schema } from './schema.ts';
 import { damagedError, namingFile, REBUILD_ADVICE, StoreError } from './store-error.ts';
 
-// better-sqlite3 reads this when the process opens its first database. See `uriOf`.
-Object.assign(process.env, { SQLITE_USE_URI: '1' });
+/** Whether SQLite accepts the names of `uriOf`. */
+export const HAS_URIS = enableUris();
+
+/**
+ * better-sqlite3 reads the variable once, when the process opens its first database. So this has no effect if the
+ * program has already used better-sqlite3, or in a worker thread, whose `process.env` is only a copy.
+ */
+function enableUris(): boolean {
+  const { SQLITE_USE_URI } = process.env;
+  Object.assign(process.env, { SQLITE_USE_URI: SQLITE_USE_URI ?? '1' });
+  try {
+    // Without URIs, this is the name of a file that does not exist.
+    new Database('file:probe?mode=memory', { fileMustExist: true }).close();
+    return true;
+  } catch {
+    return false;
+  } finally {
+    if (SQLITE_USE_URI === undefined) Reflect.deleteProperty(process.env, 'SQLITE_USE_URI');
+  }
+}
 
 /** A kind of database file. */
 export interface FileFormat extends Schema {
@@ -45,6 +63,7 @@ export function openForWriting(
   options: ConnectionOptions,
 ): Database.Database {
   return namingFile(file, () => {
+    refuseLink(file);
     createPrivately(file);
     const db = new Database(file, { timeout: options.busyTimeoutMs });
     try {
@@ -124,6 +143,19 @@ export function withIndexInMemory<T>(file: string, open: () => T): T {
     first?.close();
     reader?.close();
   }
+}
+
+/**
+ * Throws a StoreError if a database is a symbolic link. SQLite would keep the write-ahead log beside the link's target,
+ * so the file that this package syncs and checks would not be the one in use.
+ */
+export function refuseLink(file: string): void {
+  if (!namingFile(file, () => lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink())) return;
+  const target = readlinkSync(file);
+  throw new StoreError(
+    'io',
+    `${file} is a symbolic link, so writes to it would not be synced. Replace the link with ${target}. If ${target}-wal exists, it has the newest writes, so also move that file to ${file}-wal. To use another disk, link or mount the whole directory`,
+  );
 }
 
 /** Throws a StoreError `locked` if another connection has an exclusive lock on the database. Changes no file. */

@@ -27,10 +27,12 @@ const FRAMES_PER_READ = 64;
  * first invalid frame, and later overwrites or deletes the rest.
  */
 export function checkWal(logFile: string, committedAtStop = 0): boolean {
+  // If this process has the log open, reading the file would release its lock.
+  refuseLocked(logFile);
   const wal = `${logFile}-wal`;
   const { isDamaged, isStale, isLost, isFlagged, intact, synced } = inspectWal(logFile, committedAtStop);
   if (!isDamaged && !isStale && !isLost) return isFlagged;
-  // The file of a running node may have changed while it was read.
+  // A node may have started meanwhile, and changed the file while it was read.
   refuseLocked(logFile);
   if (isStale || !isDamaged) throw walCopyError(wal, isStale ? 'stale' : 'lost');
   throw damagedError(

@@ -8,8 +8,8 @@ import { LOG_FORMAT } from './log-schema.ts';
 import { decodeIdentity, type NodeIdentity } from './node-identity.ts';
 
 /**
- * Reads which node a data directory belongs to, without any change there, even while the node runs. Returns null if no
- * node has saved its identity there. Throws a StoreError.
+ * Reads which node a data directory belongs to, without any change there, even while the node runs in another
+ * process. Returns null if no node has saved its identity there. Throws a StoreError.
  */
 export function readIdentity(dataDir: string): NodeIdentity | null {
   const file = join(dataDir, 'log.db');

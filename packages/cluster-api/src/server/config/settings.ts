@@ -63,7 +63,12 @@ const LEVEL_TOO_LOW =
  */
 export const SETTINGS = z.object({
   id: node(identifier(), '<id>', '1', 'Numeric id of this node. Never reuse an id for another node'),
-  data_dir: node(path(), '<path>', './metad-data', 'Directory for the Raft log and the state database'),
+  data_dir: node(
+    path(),
+    '<path>',
+    './metad-data',
+    'Directory for the Raft log and the state database. It may be a symbolic link, but its files may not',
+  ),
   log_level: node(
     choice(['fatal', 'error', 'warn', 'info', 'debug', 'trace'], new Map([['warning', 'warn']])),
     '<level>',
