@@ -6,6 +6,7 @@ import {
   checkTick,
   checkTransition,
   isRevertible,
+  type LogId,
   type Message,
   Raft,
   type RaftConfig,
@@ -79,12 +80,12 @@ export class CheckedRaft {
     return result;
   }
 
-  step(message: Message): void {
+  step(message: Message, received?: LogId): void {
     const before = this.#status;
     this.input((raft) => {
       const problem = raft.findImpossible(message);
       assert(problem === null, () => `a ${message.type} of a correct node is refused: ${problem}`);
-      raft.step(message);
+      raft.step(message, received);
     });
     checkStep(before, message, this.#status);
     this.#world.checks.received(this.#node, message, this.#status);

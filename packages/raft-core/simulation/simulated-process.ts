@@ -94,7 +94,7 @@ export class SimulatedProcess {
   receive({ message, snapshot }: Delivery): void {
     this.whenAwake(() => {
       if (snapshot !== null) this.#snapshots.received(snapshot);
-      this.#raft.step(message);
+      this.#raft.step(message, snapshot?.meta.last);
     });
   }
 

@@ -88,7 +88,8 @@ export interface HeartbeatResponse extends Envelope {
 /**
  * Sent when the leader has compacted the entries that the receiver needs. It contains no data. The driver
  * transfers the snapshot first, and the receiving driver passes on this message once the snapshot is
- * complete.
+ * complete. `snapshot` describes the leader's applied state when the message was created. A driver that sends
+ * another snapshot, such as that of its last compaction, must replace `snapshot` with the description of that one.
  */
 export interface InstallSnapshot extends Envelope {
   readonly type: 'installSnapshot';

@@ -3,6 +3,7 @@ import { bootstrapLog } from './bootstrap.ts';
 import { countOwnVote, preCampaign } from './candidate.ts';
 import { maybeCommit } from './commit.ts';
 import { type RaftConfig, validateConfig } from './config.ts';
+import { checkDelivery } from './delivery.ts';
 import { tickElection } from './follower.ts';
 import { type LogId, type LogIndex, maxIndex, type NodeId, nextIndex } from './ids.ts';
 import { findImpossible } from './impossible.ts';
@@ -89,9 +90,11 @@ export class Raft {
 
   /**
    * Handles one message of a peer. The driver must have checked that it is well-formed, possible, and meant for
-   * this node and cluster.
+   * this node and cluster. With an installSnapshot, `received` is the last entry that the received data includes. Read it
+   * from that data, not from the message.
    */
-  step(message: Message): void {
+  step(message: Message, received?: LogId): void {
+    checkDelivery(message, received);
     step(this.#state, message);
   }
 

@@ -85,7 +85,7 @@ test.for(['follower', 'leader'])('no message of a peer stops a %s', (role) => {
 /** Does what a running node does. `Solo` itself checks more: that the whole cluster keeps the rules of Raft. */
 function takeIfPossible({ raft, disk }: Solo, sent: Message): void {
   if (raft.findImpossible(sent) !== null) return;
-  raft.step(sent);
+  raft.step(sent, sent.type === 'installSnapshot' ? sent.snapshot.last : undefined);
   for (let tick = 0; tick < 3; tick += 1) {
     while (raft.hasReady()) {
       const ready = raft.ready();

@@ -190,7 +190,9 @@ describe('snapshots', () => {
     const solo = new Solo({ terms: [2, 2, 2], term: 2 });
     const { membership } = solo.status.membership;
     const snapshot = { last: logIdAt(2, 3), membership, membershipLogId: logIdAt(1, 1) };
-    solo.act((raft) => raft.step({ type: 'installSnapshot', ...solo.envelope(2), snapshot, round: 0 }));
+    solo.act((raft) =>
+      raft.step({ type: 'installSnapshot', ...solo.envelope(2), snapshot, round: 0 }, snapshot.last),
+    );
     const ready = solo.act((raft) => raft.ready());
     expect(ready.snapshot).toBeNull();
     expect(solo.status).toMatchObject({ committed: 3, lastLog: { index: 4 } });
@@ -202,7 +204,9 @@ describe('snapshots', () => {
     const writing = solo.act((raft) => raft.ready());
     const { membership } = solo.status.membership;
     const snapshot = { last: logIdAt(3, 9), membership, membershipLogId: logIdAt(1, 1) };
-    solo.act((raft) => raft.step({ type: 'installSnapshot', ...solo.envelope(3, 3), snapshot, round: 0 }));
+    solo.act((raft) =>
+      raft.step({ type: 'installSnapshot', ...solo.envelope(3, 3), snapshot, round: 0 }, snapshot.last),
+    );
     solo.act((raft) => raft.step(append(solo, { from: 3, term: 3, previous: [3, 9], terms: [3] })));
     solo.finish(writing);
     const ready = solo.act((raft) => raft.ready());

@@ -69,7 +69,9 @@ describe('snapshots', () => {
     const solo = new Solo({ terms: [2, 2], committed: 3 });
     const { membership } = solo.status.membership;
     const snapshot = { last: logIdAt(2, 2), membership, membershipLogId: logIdAt(1, 1) };
-    solo.act((raft) => raft.step({ type: 'installSnapshot', ...solo.envelope(2, 3), snapshot, round: 0 }));
+    solo.act((raft) =>
+      raft.step({ type: 'installSnapshot', ...solo.envelope(2, 3), snapshot, round: 0 }, snapshot.last),
+    );
     const ready = solo.act((raft) => raft.ready());
     expect(ready.snapshot).toBeNull();
     expect(one(ready.messages, 'appendEntriesResponse').result).toEqual({ type: 'accepted', matched: 3 });
@@ -80,7 +82,9 @@ describe('snapshots', () => {
     const { membership } = solo.status.membership;
     const snapshot = { last: logIdAt(3, 3), membership, membershipLogId: logIdAt(1, 1) };
     expect(() =>
-      solo.act((raft) => raft.step({ type: 'installSnapshot', ...solo.envelope(2, 3), snapshot, round: 0 })),
+      solo.act((raft) =>
+        raft.step({ type: 'installSnapshot', ...solo.envelope(2, 3), snapshot, round: 0 }, snapshot.last),
+      ),
     ).toThrow(LostCommitError);
   });
 });

@@ -208,7 +208,12 @@ export class ScenarioCluster {
       checkStep(before, message, after);
       this.#checks.received(node, message, after);
     };
-    this.input(node, `${nodeText(to)} ← ${nodeText(from)}  ${type}`, (raft) => raft.step(message), check);
+    this.input(
+      node,
+      `${nodeText(to)} ← ${nodeText(from)}  ${type}`,
+      (raft) => raft.step(message, snapshot?.meta.last),
+      check,
+    );
   }
 
   drop(sent: readonly InFlight[]): void {

@@ -288,7 +288,7 @@ export class Cluster {
     const before = node.status;
     this.input(node, (raft) => {
       assert(raft.findImpossible(message) === null, () => `refused: ${raft.findImpossible(message)}`);
-      raft.step(message);
+      raft.step(message, snapshot?.meta.last);
     });
     checkStep(before, message, node.status);
     this.#checks.received(node, message, node.status);

@@ -100,7 +100,9 @@ export class Solo {
   /** Delivers a message and handles every Ready. Returns the sent messages. */
   receive(message: Message): Message[] {
     const before = this.status;
-    this.act((raft) => raft.step(message));
+    this.act((raft) =>
+      raft.step(message, message.type === 'installSnapshot' ? message.snapshot.last : undefined),
+    );
     checkStep(before, message, this.status);
     return this.run();
   }

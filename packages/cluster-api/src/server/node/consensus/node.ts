@@ -354,7 +354,8 @@ export class Node {
   #take(message: Message): void {
     this.contact.observe(message);
     this.grants.observe(message);
-    this.#raft.step(message);
+    // The store checks that the file of a snapshot ends at this entry when it installs the file.
+    this.#raft.step(message, message.type === 'installSnapshot' ? message.snapshot.last : undefined);
   }
 
   /**
