@@ -29,6 +29,8 @@ var (
 	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
 	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
 	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty|hidden)=`)
+	// encoding/json writes this escape for each invalid byte of a string. It does not escape a valid U+FFFD.
+	replacedByte = regexp.MustCompile(`[^\\](\\\\)*\\ufffd`)
 	// Matches the releases before 0.10.0, the first of which report none.
 	unsupportedRelease = regexp.MustCompile(`^(0\.\d\.|$)`)
 )
@@ -71,7 +73,7 @@ type Write struct {
 	Method, Path string
 	// Query has the parameters. If it is nil, a Path that seems to have a query is refused. For such a name, pass an empty Query.
 	Query url.Values
-	// Body is sent as JSON, unless it is nil.
+	// Body is sent as JSON, unless it is nil. Its strings must be valid UTF-8.
 	Body any
 	// IfAbsent requires that the path is missing.
 	IfAbsent bool
@@ -143,6 +145,9 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 		body, err := json.Marshal(write.Body)
 		if err != nil {
 			return Answer{}, err
+		}
+		if replacedByte.Match(body) {
+			return Answer{}, errors.New("nothing was sent, because the body has a string that is not valid UTF-8; encode binary data as text, for example with base64")
 		}
 		r.body = body
 		r.header.Set("Content-Type", "application/json")

@@ -219,3 +219,25 @@ func TestANodeThatIsTooOldGetsNoWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestAStringThatIsNotUTF8IsRefused(t *testing.T) {
+	nodes := &scriptedNodes{statuses: []int{http.StatusOK}}
+	manage := manageOf(t, time.Minute, nodes.start(t, "a"))
+	write := func(body any) error {
+		_, err := manage.Write(t.Context(), Write{Method: http.MethodPut, Path: "/v1/data/a", Body: body})
+		return err
+	}
+	for _, body := range []any{"\xff", "\\\xff", map[string]int{"caf\xe9": 1}, []any{struct{ Name string }{"a\xc3"}}} {
+		if err := write(body); err == nil || !strings.Contains(err.Error(), "not valid UTF-8") {
+			t.Errorf("%q: %v", body, err)
+		}
+	}
+	if len(nodes.requests) > 0 {
+		t.Fatalf("sent %q", nodes.requests)
+	}
+	for _, body := range []string{"\ufffd", `\ufffd`, `\\ufffd`, "北京"} {
+		if err := write(body); err != nil {
+			t.Errorf("%q: %v", body, err)
+		}
+	}
+}

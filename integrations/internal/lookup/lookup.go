@@ -162,7 +162,7 @@ func (n *Names) run(entry *name, q *query, host string) {
 	defer cancel()
 	resolver := n.Resolver
 	if resolver == nil {
-		resolver = net.DefaultResolver.LookupNetIP
+		resolver = confirming(net.DefaultResolver)
 	}
 	q.addresses, q.err = resolver(ctx, "ip", host)
 	n.mutex.Lock()
@@ -172,6 +172,19 @@ func (n *Names) run(entry *name, q *query, host string) {
 	}
 	entry.pending = nil
 	close(q.done)
+}
+
+// confirming looks up a name as the resolver does, but reports it as unknown only if no query has failed. Go's resolver
+// otherwise hides the failure of a search domain behind the "no such host" of another query.
+func confirming(resolver *net.Resolver) func(context.Context, string, string) ([]netip.Addr, error) {
+	strict := &net.Resolver{PreferGo: true, StrictErrors: true, Dial: resolver.Dial}
+	return func(ctx context.Context, network, host string) ([]netip.Addr, error) {
+		addresses, err := resolver.LookupNetIP(ctx, network, host)
+		if isUnknownName(err) {
+			return strict.LookupNetIP(ctx, network, host)
+		}
+		return addresses, err
+	}
 }
 
 // isUnknownName tells whether a name server has responded that the name has no address.

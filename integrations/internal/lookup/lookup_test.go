@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -144,6 +145,34 @@ func TestASlowAddressOutlastsTheFailureOfTheNext(t *testing.T) {
 		}, "127.0.0.1", "127.0.0.2")
 		if !errors.Is(err, slowResult) {
 			t.Errorf("got %v, want %v", err, slowResult)
+		}
+	}
+}
+
+func TestANameIsUnknownOnlyIfNoQueryHasFailed(t *testing.T) {
+	const typeA, serverFailure, nameError = 1, 2, 3
+	for ipv6Code, wantUnknown := range map[byte]bool{serverFailure: false, nameError: true} {
+		// The response for IPv4 comes last, and says that the name does not exist.
+		respond := func(conn net.Conn) {
+			defer conn.Close()
+			message := make([]byte, 1024)
+			length, _ := conn.Read(message)
+			const header = 2 + 12
+			nameEnd := header + bytes.IndexByte(message[header:], 0)
+			message[4], message[5] = 0x81, 0x80|ipv6Code
+			if message[nameEnd+2] == typeA {
+				time.Sleep(50 * time.Millisecond)
+				message[5] = 0x80 | nameError
+			}
+			conn.Write(message[:length])
+		}
+		resolver := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+			near, far := net.Pipe()
+			go respond(far)
+			return near, nil
+		}}
+		if _, err := confirming(resolver)(t.Context(), "ip", "node.test."); isUnknownName(err) != wantUnknown {
+			t.Errorf("with the response code %d: %v", ipv6Code, err)
 		}
 	}
 }

@@ -29,7 +29,8 @@ describe('nodes with DNS names', skipFor(whyNoHypervisor()), () => {
     await machine.run(`
       mkdir /run/etc
       printf 'nameserver 127.0.53.%s\\n' 1 2 > /run/etc/resolv.conf
-      echo 'hosts: dns' > /run/etc/nsswitch.conf
+      touch /run/etc/hosts
+      echo 'hosts: dns files' > /run/etc/nsswitch.conf
       cp -a /etc/{passwd,alternatives} /run/etc; mount --bind /run/etc /etc
       ${process.execPath} ${join(import.meta.dirname, 'dns-lab.ts')} &> /run/lab.log &`);
     await waitUntil(async () => (await lab('dead/0')) === '', 'the name servers');
@@ -54,6 +55,7 @@ describe('nodes with DNS names', skipFor(whyNoHypervisor()), () => {
     await waitUntil(() => metadctl('check health'), 'a healthy cluster');
   });
 
+  // `files` comes after `dns`, so the system's resolver reports a name as unknown while no name server responds.
   test.for([
     ['the first name server is', 1],
     ['all name servers are', 2],

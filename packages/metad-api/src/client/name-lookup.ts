@@ -12,6 +12,8 @@ const PATIENCE_MS = 300;
 const FRESH_MS = 10_000;
 /** Each address but the last gets this much time to connect. The default of Node.js is too short for distant sites. */
 const ATTEMPT_MS = 500;
+/** How long each name server may take to confirm that a name is unknown. */
+const CONFIRMATION_MS = 1000;
 const MAX_NAMES = 1024;
 /** A client may probe all of its nodes at once. */
 const MAX_NODES_PER_NAME = 256;
@@ -49,8 +51,8 @@ export function lookupOptions(options: LookupOptions) {
  */
 export async function nodeAddresses(host: string, options: LookupOptions): Promise<string[]> {
   const found = await resolve(host, dns.ADDRCONFIG, options);
-  const [largest = []] = [...Map.groupBy(found, ({ family }) => family).values()]
-    .map((family) => [...new Set(family.map(({ address }) => address))])
+  const [largest = []] = [...new Set(found.map(({ family }) => family))]
+    .map((family) => [...new Set(found.filter((one) => one.family === family).map(({ address }) => address))])
     .sort((a, b) => b.length - a.length);
   return largest.slice(0, MAX_NODES_PER_NAME);
 }
@@ -74,15 +76,17 @@ async function resolve(host: string, hints: number, options: LookupOptions): Pro
   const { pending } = name;
   const fallback = known && (isFresh || !options.needsFreshAddress) ? known.addresses : null;
   const waitMs = fallback ? Math.max(0, pending.since + PATIENCE_MS - now) : options.timeoutMs;
-  const timeout = Promise.withResolvers<never>();
-  const timer = setTimeout(() => {
-    const message = `the DNS lookup of ${host} took longer than ${options.timeoutMs} ms`;
-    timeout.reject(Object.assign(new Error(message), { code: 'EAI_AGAIN' }));
-  }, waitMs).unref();
+  let timer: NodeJS.Timeout | undefined;
   try {
-    return await Promise.race([pending.result, timeout.promise]);
+    return await new Promise((resolve, reject) => {
+      pending.result.then(resolve, reject);
+      timer = setTimeout(() => {
+        const message = `the DNS lookup of ${host} took longer than ${options.timeoutMs} ms`;
+        reject(Object.assign(new Error(message), { code: 'EAI_AGAIN' }));
+      }, waitMs).unref();
+    });
   } catch (error) {
-    if (fallback === null || isUnknownName(error)) throw error;
+    if (fallback === null || name.known === null) throw error;
     return fallback;
   } finally {
     clearTimeout(timer);
@@ -99,14 +103,22 @@ async function query(name: Name, host: string, hints: number): Promise<LookupAdd
     name.known = { addresses, at, wasSlow: at - since > PATIENCE_MS };
     return addresses;
   } catch (error) {
-    if (isUnknownName(error)) name.known = null;
+    if (name.known !== null && isUnknownName(error) && (await isDeleted(host))) name.known = null;
     throw error;
   } finally {
     name.pending = null;
   }
 }
 
-/** Whether a name server has responded that the name has no address. */
+/**
+ * Whether a name server confirms that the name has no address. The system's resolver reports only the result of its last
+ * source, so with `hosts: files dns myhostname`, an outage of DNS looks like an unknown name.
+ */
+function isDeleted(host: string): Promise<boolean> {
+  const resolver = new dns.promises.Resolver({ timeout: CONFIRMATION_MS, tries: 1 });
+  return resolver.resolve4(host).then(() => false, isUnknownName);
+}
+
 function isUnknownName(error: unknown): boolean {
-  return Object(error).code === 'ENOTFOUND';
+  return ['ENOTFOUND', 'ENODATA'].includes(Object(error).code);
 }

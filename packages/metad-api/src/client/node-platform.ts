@@ -163,7 +163,10 @@ function open(
 ): http.ClientRequest {
   const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
   const options = { ...connection, method, path: target, headers: { ...headers, ...length } };
-  return node.protocol === 'https:' ? https.request(node, options) : http.request(node, options);
+  if (node.protocol !== 'https:') return http.request(node, options);
+  // A final dot keeps the resolver from trying its search domains, but TLS does not allow the dot in a server's name.
+  const name = node.hostname.endsWith('.') ? { servername: node.hostname.slice(0, -1) } : {};
+  return https.request(node, { ...options, ...name });
 }
 
 /** Ends a body in which the node pauses for too long. Returns `NodeAnswer.bodyFailure`. */

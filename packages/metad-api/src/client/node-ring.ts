@@ -125,8 +125,6 @@ function parseEndpoint(endpoint: string): URL {
       'endpoints: a URL has a query, a fragment, a user name or a password; remove that part of the URL',
     );
   }
-  // Hosts files and certificates have names without the final dot.
-  url.hostname = url.hostname.replace(/\.$/, '');
   return url;
 }
 

@@ -236,8 +236,10 @@ describe('the list of nodes', () => {
     expect(hostAt(ring, 0)).toBe(c);
   });
 
-  test('accepts a host name with a final dot', () => {
-    expect(hostAt(new NodeRing(['https://metad-0.metad.:9611/base'], 'first'), 0)).toBe('metad-0.metad:9611');
+  test('keeps the final dot of a host name', () => {
+    expect(hostAt(new NodeRing(['https://metad-0.metad.:9611/base'], 'first'), 0)).toBe(
+      'metad-0.metad.:9611',
+    );
   });
 
   test('skips nodes while their Retry-After lasts, then returns to them', () => {

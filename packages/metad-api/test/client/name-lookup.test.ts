@@ -3,7 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
+import { createServer as createTlsServer } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { MetadManageClient } from '../../src/client/index.ts';
 import { type LookupOptions, lookupOptions } from '../../src/client/name-lookup.ts';
 import { createTransport } from '../../src/client/node-platform.ts';
 
@@ -54,6 +56,12 @@ test('the last address outlives an outage, but not the deletion of the name', as
   resolver.mockRejectedValue(failure('EAI_AGAIN'));
   await vi.advanceTimersByTimeAsync(3_600_000);
   expect(await resolve('outage.test')).toBe('127.0.0.1');
+  // A source after DNS, such as myhostname, makes the outage look like an unknown name.
+  const nameServer = vi.spyOn(dns.promises.Resolver.prototype, 'resolve4');
+  nameServer.mockRejectedValue(failure('ETIMEOUT'));
+  resolver.mockRejectedValueOnce(failure('ENOTFOUND'));
+  expect([await resolve('outage.test'), await resolve('outage.test')]).toEqual(['127.0.0.1', '127.0.0.1']);
+  nameServer.mockRejectedValue(failure('ENOTFOUND'));
   resolver.mockRejectedValueOnce(failure('ENOTFOUND'));
   expect([await resolve('outage.test'), await resolve('outage.test')]).toEqual(['ENOTFOUND', 'EAI_AGAIN']);
 });
@@ -79,4 +87,25 @@ test('a client tries all addresses after a slow lookup, and sends no token to an
   vi.spyOn(performance, 'now').mockReturnValue(later);
   expect(await get({})).toMatchObject({ status: 200 });
   expect(await get({ authorization: 'Bearer a' })).toMatchObject({ type: 'failed', mayHaveArrived: false });
+});
+
+test('the final dot of a name reaches the resolver, but not TLS', async () => {
+  const serverName = Promise.withResolvers<string>();
+  const server = createTlsServer({
+    SNICallback(name, done) {
+      serverName.resolve(name);
+      done(new Error('no certificate'));
+    },
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  fakeResolver().mockResolvedValue(found('127.0.0.1'));
+  const client = new MetadManageClient({
+    endpoints: [`https://dot.test.:${(server.address() as AddressInfo).port}`],
+  });
+  const read = Promise.allSettled([client.data.get('/')]);
+  expect(await serverName.promise).toBe('dot.test');
+  client.close();
+  await read;
+  expect(new Set(vi.mocked(dns.lookup).mock.calls.map(([host]) => host))).toEqual(new Set(['dot.test.']));
 });

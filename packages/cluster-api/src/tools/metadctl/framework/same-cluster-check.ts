@@ -119,19 +119,14 @@ export function guardWrites(
     // know the idempotency key, and would apply the write a second time.
     async beforeWriteTo(endpoint) {
       const known = await askAll();
-      const node = nodes.find((one, at) => known[at]?.status === null && isSameNode(one.endpoint, endpoint));
+      const node = nodes.find(
+        (one, at) => known[at]?.status === null && new URL(one.endpoint).href === endpoint.href,
+      );
       if (node === undefined) return;
       if (!askedAgain.has(node)) askedAgain.set(node, askStatus(node, { signal, timeoutMs: statusMs }));
       refuseSplit([...known, ...(await Promise.all(askedAgain.values()))], 'the write was not sent');
     },
   };
-}
-
-/** The client drops the final dot of a host name. */
-function isSameNode(endpoint: string, used: URL): boolean {
-  const url = new URL(endpoint);
-  url.hostname = url.hostname.replace(/\.$/, '');
-  return url.href === used.href;
 }
 
 function refuseSplit(endpoints: readonly EndpointStatus[], effect: string): void {
