@@ -1,5 +1,5 @@
-import { totalmem } from 'node:os';
 import { MAX_PARSED_BYTES, MAX_SENT_BYTES } from '@metad/metad-api/internal';
+import { memoryLimit } from '../process/cgroups.ts';
 
 const MIB = 1024 ** 2;
 
@@ -20,23 +20,18 @@ const UNSENT_RESPONSES_PART = 1 / 4;
  */
 const CLIENT_BYTES = 2048;
 
-/** The memory limit of this process's cgroup, or else the memory of the machine. */
-function readMemoryLimit(): number {
-  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
-}
-
 export function defaultCacheBytes(): number {
-  return Math.max(Math.min(Math.floor(readMemoryLimit() * DEFAULT_PART), MAX_DEFAULT_BYTES), MIN_CACHE_BYTES);
+  return Math.max(Math.min(Math.floor(memoryLimit() * DEFAULT_PART), MAX_DEFAULT_BYTES), MIN_CACHE_BYTES);
 }
 
 /** The memory for parsed writes. See `Transfers.parsed`. */
 export function parsedWriteBytes(): number {
-  return Math.min(Math.floor(readMemoryLimit() * PARSED_WRITES_PART), MAX_PARSED_BYTES);
+  return Math.min(Math.floor(memoryLimit() * PARSED_WRITES_PART), MAX_PARSED_BYTES);
 }
 
 /** The memory for responses that clients have not read yet. See `Transfers.sent`. */
 export function unsentResponseBytes(): number {
-  return Math.min(Math.floor(readMemoryLimit() * UNSENT_RESPONSES_PART), MAX_SENT_BYTES);
+  return Math.min(Math.floor(memoryLimit() * UNSENT_RESPONSES_PART), MAX_SENT_BYTES);
 }
 
 export interface CacheSizes {

@@ -1,5 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { availableParallelism, loadavg, totalmem } from 'node:os';
+import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRoute } from '@hono/zod-openapi';
 import type { NodeDiagnostics, ThreadDiagnostics } from '@metad/metad-api/client';
@@ -18,6 +17,7 @@ import {
 import { z } from 'zod';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { PROFILE_MS } from '../../../common/values/values.ts';
+import { cpuLimit, memoryLimit } from '../../process/cgroups.ts';
 import { diagnoseThread } from '../../process/thread-diagnostics.ts';
 import { jsonAnswer } from '../routes/openraft-json.ts';
 import type { ChannelReplica } from './channel-replica.ts';
@@ -97,17 +97,6 @@ async function diagnose(replica: ChannelReplica, durationMs: number, signal: Abo
   return jsonAnswer({ Ok: { id: replica.status().id, process: facts, http, ...fromConsensus } });
 }
 
-/** The CPU quota of this process's container, in CPUs. `availableParallelism` can miss it, and has no fractions. */
-export function cpuLimit(cgroups = '/sys/fs/cgroup'): number {
-  // Version 2 of cgroups has the first file, and version 1 has the other two.
-  const files = ['cpu.max', 'cpu/cpu.cfs_quota_us', 'cpu/cpu.cfs_period_us'].map(
-    (name) => `${cgroups}/${name}`,
-  );
-  const texts = files.filter((file) => existsSync(file)).map((file) => readFileSync(file, 'utf8'));
-  const [quota = 0, period = 0] = texts.join(' ').split(/\s+/).map(Number);
-  return quota > 0 && period > 0 ? quota / period : Infinity;
-}
-
 function describeProcess(): object {
   return {
     release: PACKAGE_VERSION,
@@ -117,7 +106,7 @@ function describeProcess(): object {
     cpus: Math.min(availableParallelism(), cpuLimit()),
     load_average: loadavg(),
     rss_bytes: process.memoryUsage.rss(),
-    memory_limit_bytes: Math.min(process.constrainedMemory() || totalmem(), totalmem()),
+    memory_limit_bytes: memoryLimit(),
     resource_usage: process.resourceUsage(),
   };
 }

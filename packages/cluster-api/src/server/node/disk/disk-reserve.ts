@@ -1,6 +1,6 @@
-import { statfsSync } from 'node:fs';
 import type { Store } from '@metad/kv-store';
 import { type FileSpace, unlessFull } from '@metad/kv-store/internal';
+import { measureFileSystem } from './file-system.ts';
 import { ReserveFile } from './reserve-file.ts';
 
 /** The free space on a node's disk when it was last checked. */
@@ -103,10 +103,10 @@ export class DiskReserve {
   /** Checks the disk now. */
   check(): DiskSpace {
     const { dataDir, maxBytes, store } = this.#options;
-    const { blocks, bavail, bsize } = statfsSync(dataDir);
+    const { totalBytes, freeBytes } = measureFileSystem(dataDir);
     this.#space = evaluateSpace({
-      freeBytes: bavail * bsize + this.#file.bytes,
-      reserveBytes: Math.min(maxBytes, Math.floor((blocks * bsize) / 4)),
+      freeBytes: freeBytes + this.#file.bytes,
+      reserveBytes: Math.min(maxBytes, Math.floor(totalBytes / 4)),
       log: store.log.room,
       state: store.state.room,
     });

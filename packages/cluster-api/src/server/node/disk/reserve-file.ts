@@ -1,20 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  statfsSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { StoreError } from '@metad/kv-store';
 import { isFull, namingFile, unlessFull } from '@metad/kv-store/internal';
 import type { Logger } from 'pino';
 import { noteStartObstacle } from '../../process/vitals.ts';
+import { measureFileSystem } from './file-system.ts';
 
 const FILE = 'disk-reserve';
 const KIB = 1024;
@@ -116,10 +108,7 @@ export class ReserveFile {
 
   /** Returns whether it has succeeded. If root has filled the disk, released blocks go to the share reserved for root. */
   #freeSpaceForStart(): boolean {
-    const isFree = () => {
-      const { bavail, bsize } = statfsSync(this.#dataDir);
-      return bavail * bsize >= START_BYTES;
-    };
+    const isFree = () => measureFileSystem(this.#dataDir).freeBytes >= START_BYTES;
     return !existsSync(this.#dataDir) || isFree() || (this.give(START_BYTES) && isFree());
   }
 
