@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { bundleConsole, modulesOf } from '../packages/cluster-api/bundle.mjs';
 import { buildClient } from './client.mjs';
+import { bundleHttpStack, type Manifest, shareHttpStack } from './http-stack.ts';
 import { componentsOf, writeLicences } from './licences.mjs';
 import { buildNpmPackage } from './program.mjs';
 import { ROOT, readManifest, run, VERSION } from './workspace.mjs';
@@ -19,20 +20,21 @@ export async function buildLibraries(work: string, out: string): Promise<void> {
   await buildClient({ dir: join(work, 'client'), types: join(compiled, 'metad-api/src/client'), out });
   for (const name of PACKAGES) {
     const dir = join(compiled, name);
+    if (name === 'cluster-api') shareHttpStack(dir);
     const manifest = manifestOf(name, dir);
+    const bundled = name === 'metad-api' ? bundleHttpStack(dir, manifest) : [];
     writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
     cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
     cpSync(join(ROOT, 'packages', name, 'README.md'), join(dir, 'README.md'));
-    // The web console is the only part that contains the code of other projects.
     const built =
       name === 'cluster-api' ? [await bundleConsole(join(dir, 'src/server/api/ports/console'))] : [];
-    writeLicences(dir, componentsOf(modulesOf(built)), `@metad/${name}`);
+    writeLicences(dir, componentsOf([...modulesOf(built), ...bundled]), `@metad/${name}`);
     buildNpmPackage(dir, out);
   }
 }
 
 /** Derives the `package.json` of the compiled files in `dir` from that of the sources. */
-function manifestOf(name: string, dir: string): object {
+function manifestOf(name: string, dir: string): Manifest {
   const source = readManifest(`packages/${name}/package.json`);
   const code = globSync('**/*.{js,ts}', { cwd: dir }).map((file) => readFileSync(join(dir, file), 'utf8'));
   const isUsed = (other: string): boolean => {

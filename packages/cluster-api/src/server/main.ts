@@ -107,7 +107,14 @@ async function run({ args, config, logger }: Run): Promise<void> {
     const onCreated = (created: Daemon) => {
       daemon = created;
     };
-    const started = Daemon.start({ config, logger, onFault: die, onCreated, signal: stopping.signal });
+    const started = Daemon.start({
+      config,
+      logger,
+      onFault: die,
+      onCreated,
+      signal: stopping.signal,
+      waitsUntilServing: false,
+    });
     // A signal during the start also gets an orderly stop, because the node may already be the leader.
     onFirstSignal(async (signal) => {
       logger.info({ signal }, 'stopping');

@@ -1,5 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { Store } from '@metad/kv-store';
+import { servingOf } from '@metad/metad-api/internal';
+import { voters } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { localAddress } from '../../common/values/address.ts';
 import { sampleExpiries } from '../api/ports/metrics.ts';
@@ -43,6 +45,11 @@ export interface DaemonOptions {
   readonly onCreated?: (daemon: Daemon) => void;
   /** Aborts a start that waits for free space on the disk. */
   readonly signal?: AbortSignal;
+  /**
+   * If false, `start` does not wait until an only voter serves, which can take long after a crash.
+   * @internal
+   */
+  readonly waitsUntilServing?: boolean;
 }
 
 /** The settings that can change without a restart. */
@@ -60,8 +67,12 @@ export class Daemon {
   readonly #credentials: ClusterCredentials;
   readonly #parts: NodeParts;
   readonly #ports: NodePorts;
+  #stopped: Promise<void> | undefined;
 
-  /** Starts a node. Rejects when any part can't start; then everything is closed again. */
+  /**
+   * Starts a node. Rejects when any part can't start; then everything is closed again. A cluster's only voter serves
+   * when this resolves. Other nodes depend on their peers; see `serving`.
+   */
   static async start(options: DaemonOptions): Promise<Daemon> {
     try {
       return await Daemon.#open(options, null);
@@ -105,6 +116,7 @@ export class Daemon {
       daemon = await new ReserveFile(config.dataDir).waitFor(create, options);
       options.onCreated?.(daemon);
       await daemon.#start();
+      if (options.waitsUntilServing !== false) await daemon.#serveIfAlone();
       return daemon;
     } catch (error) {
       await (daemon ? daemon.stop() : ports.close(0));
@@ -127,6 +139,31 @@ export class Daemon {
   /** The port numbers in use. They differ from the settings where a setting has port 0. */
   get ports(): BoundPorts {
     return this.#ports.bound;
+  }
+
+  /** Resolves to true once the node has caught up and serves, or to false if it stops before that. */
+  get serving(): Promise<boolean> {
+    return this.#ports.http.accepting;
+  }
+
+  /** Waits until the node serves, unless it needs another node or an operator for that. */
+  #serveIfAlone(): Promise<unknown> {
+    const { node, self } = this.#parts;
+    const { start } = this.#config;
+    const isAlone = (): boolean => {
+      if (self.founding !== null) return start.type !== 'initialCluster' || start.members.size === 1;
+      const ids = voters(node.status().membership.membership);
+      return ids.size === 1 && ids.has(node.id);
+    };
+    return new Promise((resolve) => {
+      const check = (): void => {
+        const { reason = 'catchingUp' } = servingOf(node.state);
+        if (reason !== 'catchingUp' || !isAlone()) resolve(false);
+      };
+      node.onState(check);
+      check();
+      void this.serving.then(resolve);
+    });
   }
 
   /** Starts peers and the consensus loop first, and serves clients last. */
@@ -239,9 +276,15 @@ export class Daemon {
 
   /**
    * Hands over leadership, then serves for the drain time, while `/ready` fails and clients are told to leave. Then
-   * completes all open requests, long polls included, and closes the ports. The databases close last.
+   * completes all open requests, long polls included, and closes the ports. The databases close last. Further calls
+   * return the same promise.
    */
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  async #stop(): Promise<void> {
     const parts = this.#parts;
     const { tasks, node, transport, router, backups, digests } = parts;
     tasks.untilDrain.stop();

@@ -100,7 +100,7 @@ export function createManageApp(options: {
   nodeRoutes(app, parts, metrics);
   return {
     app,
-    listener: nodeListener(app),
+    listener: nodeListener(app, observer),
     setTokens(next) {
       tokens = next;
     },

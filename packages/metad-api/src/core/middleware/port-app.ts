@@ -19,7 +19,7 @@ import { observe } from './observe.ts';
  * @example
  * const app = createPortApp(options);
  * app.get('/v1/me', (c) => c.json({ name: c.var.identity.name }));
- * createServer(nodeListener(app));
+ * createServer(nodeListener(app, options.observer));
  */
 export function createPortApp(options: PortOptions): PortApp {
   const app = new OpenAPIHono<PortEnv>({
@@ -36,6 +36,8 @@ export function createPortApp(options: PortOptions): PortApp {
   app.notFound((c) => respond(c, c.get('endpoint').miss ?? NOT_FOUND));
   app.onError((error, c) => {
     if (error instanceof HTTPException) return error.getResponse();
+    // If `observe` itself has failed, `nodeListener` reports the error.
+    if (c.get('exchange') === undefined) throw error;
     c.get('exchange').fail(error);
     return respond(c, INTERNAL_ERROR);
   });

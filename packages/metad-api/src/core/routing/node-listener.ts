@@ -1,16 +1,14 @@
 import type { RequestListener } from 'node:http';
-import { getRequestListener, type HttpBindings } from '@hono/node-server';
+import { getRequestListener, type HttpBindings, RequestError } from '@hono/node-server';
 import { type ApiRequest, accountOfPeer } from '../http/api-request.ts';
 import { NodeExchange } from '../http/node-http.ts';
 import { dropRest, lingerOnClose } from '../http/node-request.ts';
+import type { Observer } from '../http/observer.ts';
 import { splitTarget } from '../http/target.ts';
 import type { PortApp } from './context.ts';
 
-/**
- * Serves an app on a `node:http` server, through @hono/node-server. That adapter replaces the global `Request` and
- * `Response` with lighter classes of its own.
- */
-export function nodeListener(app: PortApp): RequestListener {
+/** Serves an app on a `node:http` server, through @hono/node-server. `observer` gets the errors that the app cannot report. */
+export function nodeListener(app: PortApp, observer: Pick<Observer, 'onError'>): RequestListener {
   /**
    * Hands the current request to the app, which the adapter calls synchronously. A WeakMap of all requests would slow
    * the garbage collector.
@@ -21,8 +19,16 @@ export function nodeListener(app: PortApp): RequestListener {
       const { incoming, outgoing } = env as HttpBindings;
       return app.fetch(request, { incoming, outgoing, http });
     },
-    // `dropRest` discards an unread body instead, and leaves a slow sender more time to get its response.
-    { autoCleanupIncoming: false },
+    {
+      // `dropRest` discards an unread body instead, and leaves a slow sender more time to get its response.
+      autoCleanupIncoming: false,
+      overrideGlobalObjects: false,
+      errorHandler(error) {
+        if (error instanceof RequestError) return new Response(null, { status: 400 });
+        observer.onError(error, '');
+        return new Response(null, { status: 500 });
+      },
+    },
   );
   /** The last `Host` that the adapter accepts unchanged. Most requests repeat it, and skip the check. */
   let acceptedHost = 'localhost';

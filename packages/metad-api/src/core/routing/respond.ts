@@ -5,6 +5,7 @@ import { isShedWrite, type Problem, STATUS_OF } from '../http/problem.ts';
 import { warningHeaders } from '../http/warning-list.ts';
 import { nextTurn } from '../steps.ts';
 import type { PortContext, Result } from './context.ts';
+import { LightResponse } from './light-response.ts';
 import { findStaleRefusal, isStaleRead } from './local-reads.ts';
 
 const WITHOUT_BODY = [204, 205, 304];
@@ -46,7 +47,7 @@ function responseOf(
   if (isStaleRead(c)) headers[STALE_HEADER] = 'true';
   if (!c.get('isPlain')) return c.newResponse(body, status as StatusCode, headers);
   headers[REQUEST_ID_HEADER] = c.get('exchange').requestId;
-  return new Response(body, { status, headers });
+  return new LightResponse(body, { status, headers });
 }
 
 function render(c: PortContext, problem: Problem): Answer {

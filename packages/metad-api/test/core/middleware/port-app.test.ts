@@ -106,13 +106,14 @@ describe('a route', () => {
   /** Serves one route with a stream, and collects the reported errors and statuses. */
   async function serve(source: () => ReadableStream<Uint8Array>) {
     const [errors, statuses]: [unknown[], number[]] = [[], []];
+    const observer = new Observer({
+      onError: (error) => errors.push(error),
+      onRequest: ({ status }) => statuses.push(status),
+    });
     const app = createPortApp({
       name: 'cluster',
       problems: manageErrorFormat({ version: 0 as never }),
-      observer: new Observer({
-        onError: (error) => errors.push(error),
-        onRequest: ({ status }) => statuses.push(status),
-      }),
+      observer,
       guard: () => ADMIN,
       transfers: new Transfers({ maxReceivedBytes: 100 }),
       limits: { maxBodyBytes: 100, maxPathBytes: 100, maxPathDepth: 10 },
@@ -121,8 +122,8 @@ describe('a route', () => {
     addRoute(app, createRoute({ method: 'get', path: '/stream', ...needs(['read']), responses }), (c) =>
       respond(c, { headers: { 'Content-Type': 'text/plain' }, stream: source() }),
     );
-    const { port } = await listening(nodeListener(app));
-    return { errors, statuses, ask: () => fetch(`http://127.0.0.1:${port}/stream`) };
+    const { port } = await listening(nodeListener(app, observer));
+    return { observer, errors, statuses, ask: () => fetch(`http://127.0.0.1:${port}/stream`) };
   }
 
   test('that throws is answered 500, and later requests are answered', async () => {
@@ -132,6 +133,16 @@ describe('a route', () => {
     });
     expect([(await ask()).status, (await ask()).status]).toEqual([500, 500]);
     expect(errors).toEqual([broken, broken]);
+  });
+
+  test('that fails before it has a request id is reported too', async () => {
+    const broken = new Error('broken');
+    const { observer, errors, ask } = await serve(() => new ReadableStream());
+    vi.spyOn(observer, 'begin').mockImplementation(() => {
+      throw broken;
+    });
+    expect((await ask()).status).toBe(500);
+    expect(errors).toEqual([broken]);
   });
 
   test('whose stream is always ready lets other work run between its chunks', async () => {

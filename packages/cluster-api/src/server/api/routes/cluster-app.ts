@@ -101,7 +101,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   joinRoute(app, { ...deps, isProtected });
   statusRoute(app, STATUS_PATH, run);
   app.route('/', operatorRoutes(run));
-  return { app, listener: withFastWrite(nodeListener(app), port, deps) };
+  return { app, listener: withFastWrite(nodeListener(app, port.observer), port, deps) };
 }
 
 type PassedDeps = Pick<

@@ -95,6 +95,7 @@ export class HttpThreadHandle {
   #pendingListen: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
   /** Settles the promise of `serve`. Null once the ports serve requests. */
   #pendingServe: { done: () => void; failed: (error: Error) => void } | null = null;
+  readonly #accepting = Promise.withResolvers<boolean>();
   #stopping = false;
   readonly #exited: Promise<void>;
 
@@ -117,6 +118,7 @@ export class HttpThreadHandle {
     this.#exited = new Promise((resolve) => {
       this.#worker.on('exit', (code) => {
         this.#watch?.stop();
+        this.#accepting.resolve(false);
         this.#tokenCalls.abandon('this node is stopping');
         this.#peerQueries.stop();
         if (!this.#stopping) this.#fail(new Error(`the HTTP thread exited unexpectedly with code ${code}`));
@@ -164,6 +166,11 @@ export class HttpThreadHandle {
     return new Promise((resolve, reject) => {
       this.#pendingServe = { done: resolve, failed: reject };
     });
+  }
+
+  /** Resolves to true when the metadata port first accepts connections, or to false if the thread ends before that. */
+  get accepting(): Promise<boolean> {
+    return this.#accepting.promise;
   }
 
   /** Has the HTTP thread sign an identity token for another node. */
@@ -271,6 +278,9 @@ export class HttpThreadHandle {
       case 'serving':
         this.#pendingServe?.done();
         this.#pendingServe = null;
+        return;
+      case 'accepting':
+        this.#accepting.resolve(true);
         return;
       case 'notListening':
         this.#refuseToListen(new ListenError(message.message));

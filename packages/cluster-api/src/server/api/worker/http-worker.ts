@@ -268,6 +268,7 @@ function serveNode(
     waiting: () => apps.waiters(),
     onChange: (isWatched) => replica.setWatched(isWatched),
   });
+  let hasServed = false;
   /**
    * Clients may treat any response of the metadata port as data, so the port refuses connections while the node cannot
    * serve.
@@ -276,10 +277,12 @@ function serveNode(
     apps.observations.followStatus();
     directory.followStatus();
     const isServing = findServingProblem(replica.status()) === null;
-    for (const port of ports.open.metadata)
-      port
-        .accept(isServing)
-        .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
+    const isFirst = isServing && !hasServed;
+    hasServed ||= isServing;
+    Promise.all(ports.open.metadata.map((port) => port.accept(isServing))).then(
+      () => isFirst && post({ type: 'accepting' }),
+      (error: unknown) => post({ type: 'notListening', message: reasonOf(error) }),
+    );
     // A quarantined node receives no more changes. Close all long polls, so that their clients move to another node.
     if (replica.status().quarantine) apps.stop();
   };

@@ -73,6 +73,8 @@ export type ToConsensus =
   | { readonly type: 'listening'; readonly ports: HttpPorts }
   /** Both ports now serve requests. */
   | { readonly type: 'serving' }
+  /** The metadata ports accept connections for the first time. */
+  | { readonly type: 'accepting' }
   /** A port can't be opened. The process must exit with this message. */
   | { readonly type: 'notListening'; readonly message: string }
   /** A bug, or an error of the database. The process must exit with this message. */
