@@ -16,7 +16,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// This file handles hidden values. If /a has a value and somebody writes /a/b, metad keeps the value of /a, but hides it from guests.
+// This file handles hidden values. If /a has a value and somebody adds /a/b through the key-value API, metad keeps the value of /a,
+// but hides it from guests.
 // A write of data deletes the hidden values at and below its path.
 
 // This attribute lists the hidden values. So the plan shows their deletion, and the apply stops if another one has appeared since.
@@ -77,7 +78,7 @@ func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *re
 	}
 }
 
-// watchHiddenAbove finds the values above a path that a write hides or uncovers. Call it before the write, and call the
+// watchHiddenAbove finds the values above a path that a write uncovers. Call it before the write, and call the
 // returned function afterwards to get a warning for each.
 func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func() []string {
 	first, firstErr := readHiddenPage(ctx, api, path, "")
@@ -90,11 +91,6 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 		for _, hidden := range slices.Sorted(maps.Keys(before)) {
 			if _, isStillHidden := after[hidden]; !isStillHidden && isAncestor(hidden, path) {
 				warnings = append(warnings, fmt.Sprintf("the hidden value of %s is visible again, because no keys are left below that path to hide it from guests", hidden))
-			}
-		}
-		for _, hidden := range slices.Sorted(maps.Keys(after)) {
-			if _, wasHidden := before[hidden]; !wasHidden && isAncestor(hidden, path) {
-				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s from guests until all keys below %[2]s are deleted", path, hidden))
 			}
 		}
 		return warnings

@@ -9,7 +9,8 @@ import { removeEverything, writeShop } from './shop.ts';
 import { Tab } from './tab.ts';
 
 export const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
-const FLAGS = ['--manage_token', TOKEN, '--cluster_token', `${TOKEN}1`];
+export const CLUSTER_TOKEN = `${TOKEN}1`;
+const FLAGS = ['--manage_token', TOKEN, '--cluster_token', CLUSTER_TOKEN];
 const VOTERS = [1, 2, 3];
 
 /**

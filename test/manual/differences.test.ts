@@ -83,6 +83,11 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
   'an exact rule beside a rule with *: leaves the wildcard rule in effect for sibling paths': [
     ['rules-exact-sibling-does-not-lift-a-wildcard'],
   ],
+  'PUT of a list over a list: replaces the list': [['writes-put-array-replaces-the-list']],
+  'PUT of a value over a branch, or of a list over other keys: is rejected with 409; use POST': [
+    ['writes-put-leaf-over-tree-keeps-the-tree', 'coercion-top-level-array'],
+  ],
+  'a write below a value: replaces the value': [['writes-replaced-value-does-not-come-back']],
   'a write with an unknown parameter, or a DELETE with a body: is rejected with 400': [
     async () => {
       expect((await manage('DELETE', '/v1/mapping?hosts=10.0.0.1')).status).toBe(400);

@@ -64,6 +64,7 @@ export {
   MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
   MIN_FEATURE_LEVEL,
+  STRICT_WRITES_LEVEL,
   TENANT_DATA_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';

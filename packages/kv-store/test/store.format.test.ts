@@ -150,6 +150,18 @@ test.for([
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
 });
 
+test('a strict write with a list keeps its bytes', () => {
+  const operations = [{ type: 'delete', tree: 'data', paths: ['/a'], onlyLists: true }] as const;
+  for (const [flags, last] of [
+    [{ isStrict: true }, '02'],
+    [{ isStrict: true, isByAdmin: true }, '03'],
+  ] as const) {
+    const bytes = Buffer.from(encodeCommand(writeOf(operations, flags)));
+    expect(bytes.toString('hex', 17)).toBe(`95a0a0909194030091a22f6101${last}`);
+    expect(decodeCommand(bytes)).toEqual(writeOf(operations, flags));
+  }
+});
+
 test('the record of a backup keeps its bytes, and needs level 5', () => {
   const write = writeOf([{ type: 'recordBackup', value: 'v' }]);
   const bytes = Buffer.from(encodeOldCommand(write));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
-import type { Stage } from '../stage.ts';
+import { CLUSTER_TOKEN, type Stage } from '../stage.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 
@@ -66,7 +66,13 @@ export function dataFlows(stage: Stage): void {
   test('finds a hidden value, and deletes it with the last value below it', async () => {
     const { client, tab } = stage;
     await client.data.merge('/vault', { key: 'old-secret', stays: '1' });
-    await client.data.merge('/vault/key/path', 'x');
+    await send({
+      port: cluster.node(1).ports.cluster,
+      method: 'POST',
+      path: '/write',
+      headers: { Authorization: `Bearer ${CLUSTER_TOKEN}` },
+      body: JSON.stringify({ Put: { key: '/vault/key/path', value: 'x' } }),
+    });
     await tab.go('#/data/vault/key/path');
     await tab.field('Search data').fill('old-secret');
     await tab.sees('Hidden by the values below it');

@@ -182,7 +182,7 @@ test('edit keeps a value that the editor did not change, and survives an editor 
   });
 });
 
-test('edit leaves the line breaks of other values, and put says when the tail of a list stays', async () => {
+test('edit leaves the line breaks of other values, and put replaces a list', async () => {
   const script = `  curl -fsS https://repo.example/install/agent.sh ${'--retry 5 '.repeat(8)}\nreboot\n\n`;
   const { data } = cluster.client();
   await data.replace(
@@ -197,5 +197,10 @@ test('edit leaves the line breaks of other values, and put says when the tail of
   const file = join(cluster.scratch('tail'), 'keys.yaml');
   writeFileSync(file, 'keys: [ann, bob]\n');
   const { output } = await metadctlWith({}, 'put', '/files', '-f', file, ...cluster.endpoints(1));
-  expect(output).toContain('/files/keys keeps old items that are not in the new list');
+  expect(output).toContain('- /files/keys/2  eve');
+  expect(await data.get('/files')).toHaveProperty('value', {
+    keys: { 0: 'ann', 1: 'bob' },
+    zone: 'new',
+    zz: script,
+  });
 });

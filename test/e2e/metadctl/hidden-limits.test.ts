@@ -31,7 +31,8 @@ async function teamToken(read: string): Promise<string> {
 test.for(['/', '/r/team'])(
   'a credential that reads %s is warned of a hidden value above its paths',
   async (read) => {
-    await admin().data.merge('/r/team/a', 'x');
+    cluster.useToken(TOKEN);
+    await cluster.write(1, '/r/team/a', 'x');
     const { code, output } = await run(await teamToken(read), 'delete /r/team/a');
     expect({ code, output }).toEqual({
       code: 0,

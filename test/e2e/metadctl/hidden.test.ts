@@ -7,7 +7,7 @@ import { filesWith } from '../../harness/file-search.ts';
 import type { Ran } from '../../harness/metadctl.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 
-// A value is hidden while there are values below it. Only the plain API makes such values.
+// A value is hidden while there are values below it. Only the key-value API makes such values.
 
 const SECRET = 'correct-horse-battery-staple';
 const cluster = useCluster();
@@ -23,8 +23,8 @@ function run(line: string): Promise<Ran> {
 }
 
 async function hide(path: string, below: Record<string, string>): Promise<void> {
-  await data().merge(path, SECRET);
   await data().merge(path, below);
+  await cluster.write(1, path, SECRET);
 }
 
 async function everything(): Promise<string> {
@@ -69,8 +69,8 @@ describe.for<readonly [name: string, line: () => string]>([
   });
 
   test('removes hidden values with the last value below them, and shows them', async () => {
-    await data().merge('/r', SECRET);
     await hide('/r/password', { 'a/b': 'x' });
+    await cluster.write(1, '/r', SECRET);
     const { code, output } = await run(line());
     expect(code, output).toBe(0);
     expect(await everything()).not.toContain(SECRET);
@@ -98,7 +98,12 @@ test('more values than a batch has operations are removed, too', async () => {
   await data().merge('/n', many);
   expect(await run('put /n/*/key/path x --yes')).toMatchObject({ code: 0 });
   expect(await run(`find ${SECRET}`)).toMatchObject({ code: 3 });
-  await data().merge('/n', many);
+  for (let at = 0; at < 1100; at += 50)
+    await Promise.all(
+      Object.keys(many)
+        .slice(at, at + 50)
+        .map((key) => cluster.write(1, `/n/${key}`, SECRET)),
+    );
   expect(await run('delete /n/*/key/path --yes')).toMatchObject({ code: 0 });
   expect(await everything()).not.toContain(SECRET);
 });
@@ -126,7 +131,7 @@ test('find shows a hidden value, and says that it is hidden', async () => {
 test('an erase removes a hidden value from all files and from new backups', async () => {
   const secret = 'only-this-test-has-it';
   await data().merge('/r/password', secret);
-  await data().merge('/r/password/path', 'x');
+  await cluster.write(1, '/r/password/path', 'x');
   const { code, output } = await run('erase /r/password --yes');
   expect(code, output).toBe(0);
   expect(output).toContain('The erase also removes 1 hidden value: /r/password.');

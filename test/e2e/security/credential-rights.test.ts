@@ -112,7 +112,8 @@ describe('a credential for some paths', () => {
       const ci = await make('ci', { read: paths, write: paths });
       await written(OWN, 'POST /v1/data/ci', { a: '1' });
       const remove = async (...targets: string[]) => {
-        await written(OWN, 'PUT /v1/data', { ci: 'hidden', 'ci/big': content, 'ci-b': '1', web: '1' });
+        await written(OWN, 'PUT /v1/data', { 'ci/big': content, 'ci-b': '1', web: '1' });
+        await written(OWN, 'POST /write', { Put: { key: 'ci', value: 'hidden' } });
         await written(OWN, 'PUT /v1/rule', { '10.0.0.1': [] });
         const items = targets.map((one) =>
           one === 'rule' ? { delete: '/v1/rule', hosts: ['10.0.0.1'] } : { delete: `/v1/data/${one}` },

@@ -21,6 +21,7 @@ const read = (version: number, values: Values): Step => [
 
 const A = { '/a': '1' };
 const B = { '/a/b': '2' };
+const STRICT = { isStrict: true } as const;
 const create = put(A, { key: 'k' });
 const created: Step = [create, ok(1)];
 const hidden: Step = [put(B), ok(2)];
@@ -55,6 +56,13 @@ describe('the checker', { ...skipFor(missingGo), timeout: GO_LIMIT_MS }, () => {
     ],
     ['a condition that matches a hidden value', [created, hidden], [ifEqual, failed(2)], [ifEqual, ok(3)]],
     ['a hidden value that does not return', [created, hidden, revealed], read(3, A), read(3, {})],
+    ['a replaced value that returns', [created, [put(B, STRICT), ok(2)], revealed], read(3, {}), read(3, A)],
+    [
+      'a value that is stored behind a branch',
+      [[put(B), ok(1)]],
+      [put(A, STRICT), { status: 'conflict', version: 1 }],
+      [put(A, STRICT), ok(2)],
+    ],
     [
       'a condition that misses a reverted change',
       [created, hidden, revealed],

@@ -30,10 +30,11 @@ export interface Input {
   readonly conditions?: readonly Condition[];
   readonly edits?: readonly Edit[];
   readonly key?: string;
+  readonly isStrict?: true;
 }
 
 export interface Output {
-  readonly status: 'ok' | 'replayed' | 'conditionFailed' | 'unknown';
+  readonly status: 'ok' | 'replayed' | 'conditionFailed' | 'conflict' | 'unknown';
   readonly version?: number;
   readonly values?: Values;
 }

@@ -78,7 +78,9 @@ export class TreeClients {
       record(isInDoubt && output.status === 'replayed' ? { ...output, status: 'ok' } : output);
       // See "Retries of conditional writes" in docs/api.md.
       const isFinal =
-        output.status !== 'conditionFailed' || input.conditions?.every((one) => 'version' in one);
+        output.status === 'conditionFailed'
+          ? input.conditions?.every((one) => 'version' in one)
+          : output.status !== 'conflict';
       if (isInDoubt && !isFinal) record({ status: 'unknown' });
       return true;
     } while (input.key !== undefined && performance.now() < deadline);
@@ -115,10 +117,11 @@ export class TreeClients {
 
 function outputOf({ method, target, parse }: TreeRequest, reply: Reply): Output {
   const { status, text, headers } = reply;
-  if (status !== 200 && status !== (parse ? 404 : 412))
+  if (!(parse ? [200, 404] : [200, 409, 412]).includes(status))
     throw new Error(`${method} ${target}: ${status} ${text}`);
   const version = versionOf(reply);
   if (parse) return { status: 'ok', version, values: status === 404 ? {} : parse(text) };
+  if (status === 409) return { status: 'conflict', version };
   if (status === 412) return { status: 'conditionFailed', version };
   return { status: headers['idempotency-replayed'] ? 'replayed' : 'ok', version };
 }

@@ -87,7 +87,7 @@ func (h history) model() porcupine.Model {
 				// Trying these writes only where they can explain a version keeps the search from growing exponentially.
 				return next.version > current.(*state).version && !acknowledged[next.version], next
 			}
-			if got.Status == "conditionFailed" {
+			if got.Status == "conditionFailed" || got.Status == "conflict" {
 				// An error has the node's version at the time of the response, which can include later writes.
 				return got.Status == want.Status && got.Version >= want.Version, next
 			}

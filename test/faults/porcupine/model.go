@@ -33,10 +33,11 @@ type input struct {
 	Conditions []condition
 	Edits      []edit
 	Key        string // the idempotency key
+	IsStrict   bool   // a write of the manage API, which hides no value
 }
 
 type output struct {
-	Status  string // ok, replayed, conditionFailed or unknown
+	Status  string // ok, replayed, conditionFailed, conflict or unknown
 	Version int64
 	Values  tree
 }
@@ -76,6 +77,17 @@ func (t tree) visible(branch string) tree {
 	return t.stored(branch).filter(func(path string) bool { return len(t.stored(path)) == 1 })
 }
 
+func (t tree) edited(e edit) tree {
+	kept := t.filter(func(path string) bool {
+		if e.Kind == "deleteKey" {
+			return path != e.Path
+		}
+		return e.Kind == "merge" || !isAtOrBelow(path, e.Path)
+	})
+	maps.Copy(kept, e.Values)
+	return kept
+}
+
 func (s *state) holds(c condition) bool {
 	stored := s.values.stored(c.Path)
 	switch {
@@ -106,14 +118,22 @@ func (s *state) write(in input) (output, *state) {
 		}
 	}
 	next := &state{values: s.values, version: s.version, key: in.Key, previous: s, digest: s.digest}
+	written := tree{}
 	for _, e := range in.Edits {
-		next.values = next.values.filter(func(path string) bool {
-			if e.Kind == "deleteKey" {
-				return path != e.Path
+		next.values, written = next.values.edited(e), written.edited(e)
+	}
+	for path := range written {
+		if !in.IsStrict {
+			break
+		}
+		if len(next.values.stored(path)) > 1 {
+			return output{Status: "conflict", Version: s.version}, s
+		}
+		for above := range s.values.visible("") {
+			if _, isWritten := written[above]; !isWritten && isAtOrBelow(path, above) {
+				delete(next.values, above)
 			}
-			return e.Kind == "merge" || !isAtOrBelow(path, e.Path)
-		})
-		maps.Copy(next.values, e.Values)
+		}
 	}
 	if !maps.Equal(next.values, s.values) {
 		next.version++

@@ -124,7 +124,7 @@ export class Workload {
       [[{ path, version: this.#version }], { 'If-Match': `"${this.#version}"` }],
     ]);
     return {
-      input: { kind: 'write', conditions, edits: [edit] },
+      input: { kind: 'write', isStrict: true, conditions, edits: [edit] },
       port: 'manage',
       method: method.toUpperCase(),
       target,
@@ -137,7 +137,7 @@ export class Workload {
     const conditions = Array.from({ length: this.#random.below(3) }, () => this.#condition());
     const items = Array.from({ length: 1 + this.#random.below(3) }, () => this.#edit());
     return {
-      input: { kind: 'write', conditions, edits: items.map(({ edit }) => edit) },
+      input: { kind: 'write', isStrict: true, conditions, edits: items.map(({ edit }) => edit) },
       port: 'manage',
       method: 'POST',
       target: '/v1/batch',

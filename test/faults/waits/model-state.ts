@@ -23,7 +23,10 @@ export function applied(state: ModelState, operation: Operation): ModelState {
     case 'replace':
     case 'delete': {
       const { tree } = operation;
-      const values = changedValues(state[tree], operation);
+      const values = changedValues(
+        tree === 'data' ? withoutCovered(state.data, operation) : state[tree],
+        operation,
+      );
       return values === state[tree] ? state : { ...state, [tree]: values };
     }
     case 'putKey': {
@@ -70,6 +73,17 @@ export function isBelow(path: string, place: string): boolean {
 }
 
 type TreeOperation = Extract<Operation, { tree: string }>;
+
+/** A write of the manage API replaces a visible value above its leaves. */
+function withoutCovered(before: Values, operation: TreeOperation): Values {
+  const leaves = 'leaves' in operation ? Object.keys(operation.leaves) : [];
+  const written = leaves.map((name) => (name === '' ? operation.path : `${operation.path}/${name}`));
+  const stored = [...before.keys()];
+  const covered = stored.filter(
+    (path) => written.some((one) => isBelow(one, path)) && !stored.some((one) => isBelow(one, path)),
+  );
+  return covered.length === 0 ? before : without(before, (path) => covered.includes(path));
+}
 
 function changedValues(before: Values, operation: TreeOperation): Values {
   const { path } = operation;

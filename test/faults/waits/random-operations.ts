@@ -7,6 +7,8 @@ import type { Leaves, Operation, Rule } from './operation.ts';
 
 const GROUPS = ['/t/g0', '/t/g1', '/t/g2', '/t/g3', '/t/g4', '/t/g5'] as const;
 const NAMES = ['a', 'b', 'secret', 'sub', 'sub/x', 'sub/y'] as const;
+/** A merge of a value into `sub` could be refused. */
+const MERGED = NAMES.filter((name) => name !== 'sub');
 const KEYS = ['node', 'role', 'peers/first', 'peers/second'] as const;
 
 const PLACES = [
@@ -63,12 +65,20 @@ export class RandomOperations {
           type: 'merge',
           tree: 'data',
           path: '/t',
-          leaves: { [`g0/${this.#one(['a', 'b'])}`]: this.#value(), [`g1/${name}`]: this.#value() },
+          leaves: {
+            [`g0/${this.#one(['a', 'b'])}`]: this.#value(),
+            [`g1/${this.#one(MERGED)}`]: this.#value(),
+          },
         };
       case 5:
-        return { type: 'merge', tree: 'data', path: group, leaves: this.#leaves(NAMES) };
+        return { type: 'merge', tree: 'data', path: group, leaves: this.#leaves(MERGED) };
       default:
-        return { type: 'merge', tree: 'data', path, leaves: { '': this.#value() } };
+        return {
+          type: name === 'sub' ? 'replace' : 'merge',
+          tree: 'data',
+          path,
+          leaves: { '': this.#value() },
+        };
     }
   }
 

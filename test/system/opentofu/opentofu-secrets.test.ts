@@ -193,7 +193,7 @@ describe('the provider', skipFor(missingTofu), () => {
     const tofu = await open(ignoring('a'));
     await tofu.apply();
     await write('POST', '/moved/db', { old: 'x' });
-    await write('PUT', '/moved/db', SECRET);
+    await cluster.write(1, '/moved/db', SECRET);
     await tofu.expectEmptyPlan();
     tofu.write(withVariables(ignoring('b')));
     const applied = await tofu.apply();

@@ -618,18 +618,16 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
   });
 
   test("shows the server's warnings as warnings", async () => {
-    await write('PUT', '/v1/data/plain', 'a value');
     const tofu = await open(
       host('careless', 'addresses = ["10.8.0.1"]\nboot_files = { user-data = "packages: []" }') +
         resource(
           'metad_range',
           'range = "10.8.1.0/24"\nrules = { "/keys" = "allow", "/*/secret" = "forbid" }',
-        ) +
-        resource('metad_data', 'path = "/plain/below"\nvalue = 1'),
+        ),
     );
     const warnings = (await tofu.apply()).split('Warning: ').slice(1);
-    expect(warnings).toHaveLength(3);
-    for (const part of ['#cloud-config', 'is overridden', 'hides the value of /plain'])
+    expect(warnings).toHaveLength(2);
+    for (const part of ['#cloud-config', 'is overridden'])
       expect(warnings).toContainEqual(expect.stringContaining(part));
   });
 
@@ -641,13 +639,13 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     const paths = ['/cover/own/a', '/nodes/cover/a'];
     const hidden = async () => (await read('/v1/hidden'))?.values;
     const everywhere = (value: string) => Object.fromEntries(paths.map((path) => [path, value]));
-    const hide = (value: string) => Promise.all(paths.map((path) => write('PUT', `/v1/data${path}`, value)));
+    const hide = (value: string) => Promise.all(paths.map((path) => cluster.write(1, path, value)));
     let tofu: Workspace;
 
     test('are no drift, and stay if only a spelling changes', async () => {
-      await write('PUT', '/v1/data/cover', 'above');
       tofu = await open(configuration('1'));
       await tofu.apply();
+      await cluster.write(1, '/cover', 'above');
       await hide('theirs');
       await tofu.expectEmptyPlan();
       tofu.write(configuration('"1"'));
@@ -691,12 +689,11 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     });
 
     test('count beyond the first page', async () => {
-      const many = (value: unknown) => Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [i, value]));
       tofu.write(resource('metad_data', 'path = "/many"\nvalue = { for i in range(1001) : i => { b = 1 } }'));
       await tofu.apply();
-      await write('PUT', '/v1/data/many', many('theirs'));
+      for (let i = 0; i <= 1000; i += 1) await cluster.write(1, `/many/${i}`, 'theirs');
       await tofu.ok('plan', '-destroy', '-out=saved');
-      await write('PUT', '/v1/data/many/999', 'later');
+      await cluster.write(1, '/many/999', 'later');
       expect(await tofu.fails('apply', 'saved')).toContain('after the plan was created: hidden_sha256');
       await tofu.ok('destroy', '-auto-approve');
     });

@@ -32,6 +32,7 @@ import { backupSettingsAfter } from './settings/backup-records.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
 import { areGatewayFlags, SettingsTable } from './settings/settings-table.ts';
+import { StrictWrites } from './strict-writes.ts';
 import { type ChangedRows, changesOf, clientsOf, joinChanges, type OwnerChanges } from './tables/change.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
@@ -85,6 +86,7 @@ export class CommandApplier {
   readonly #undo: Undo;
   readonly #conflicts: UndoConflicts;
   readonly #preconditions: Preconditions;
+  readonly #strict: StrictWrites;
   readonly #records: RecordEdits;
   readonly #clients: ClientRows;
   readonly #registryUndo: RegistryUndo;
@@ -107,6 +109,7 @@ export class CommandApplier {
     this.#registryUndo = new RegistryUndo(db, this.#clients);
     this.#conflicts = new UndoConflicts(db, this.#registryUndo);
     this.#preconditions = new Preconditions(db);
+    this.#strict = new StrictWrites(db);
     this.#size = new CommandSize({
       trees: this.#trees,
       clients: this.#clients,
@@ -176,6 +179,10 @@ export class CommandApplier {
       featureLevel: before.featureLevel,
       settings: this.#settings,
       isRefused: () => this.#findRefusal(write, before) !== null,
+      fitsData: (operations) => {
+        const removals = write.isStrict ? this.#strict.plan(operations) : [];
+        return !('cause' in removals) && removals.length === 0;
+      },
       editHosts: () => this.#editHosts(version(before.version + 1), time, before),
     });
   }
@@ -359,13 +366,15 @@ export class CommandApplier {
       return { ...withoutChange({ ...result, version: before.version }), updates: { time } };
     };
     if (!isUndo(operations)) {
+      const removals = write.isStrict ? this.#strict.plan(operations) : [];
+      if ('cause' in removals) return refused(removals);
       const plan =
         hosts === null
           ? operations
           : new HostPlan(hosts, this.#settings, before.featureLevel).expand(operations, write);
       return 'cause' in plan
         ? refused(plan)
-        : makeVersion((recording) => this.#execute(plan, recording, hosts !== null));
+        : makeVersion((recording) => this.#execute([...removals, ...plan], recording, hosts !== null));
     }
     const [undo] = operations;
     const effect = this.#undo.withOldValues(undo.version, () => {

@@ -108,7 +108,7 @@ function decodeUntagged(bytes: Uint8Array): Command {
   const start = fieldsOffset(format);
   if (bytes.byteLength < start) throw new CommandFormatError('the encoded write command is truncated');
   const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
-  if (write.isByAdmin && level < HOSTS_LEVEL)
+  if ((write.isByAdmin || write.isStrict) && level < HOSTS_LEVEL)
     throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
   // Only commands above `HOSTS_LEVEL` are checked against the format. Stored logs may have commands of lower levels
   // in any format.
@@ -204,7 +204,12 @@ function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
         flatPairs(command.leaves, (leaf) => leaf),
       ];
     case 'delete':
-      return [COMMANDS.delete.code, TREES.indexOf(command.tree), command.paths];
+      return [
+        COMMANDS.delete.code,
+        TREES.indexOf(command.tree),
+        command.paths,
+        ...(command.onlyLists ? [1] : []),
+      ];
     case 'deleteValue':
       return [COMMANDS.deleteValue.code, TREES.indexOf(command.tree), command.path];
     case 'setRules':
@@ -242,8 +247,16 @@ function readContent(value: unknown): ContentCommand | LeaderCommand {
         path: readPath(fields[1]),
         leaves: readLeaves(fields[2]),
       };
-    case COMMANDS.delete.code:
-      return { type: 'delete', tree: readTree(fields, 2), paths: readList(fields[1]).map(readPath) };
+    case COMMANDS.delete.code: {
+      const onlyLists = fields[2] === 1;
+      const tree = readTree(fields, onlyLists ? 3 : 2);
+      return {
+        type: 'delete',
+        tree,
+        paths: readList(fields[1]).map(readPath),
+        ...(onlyLists && { onlyLists }),
+      };
+    }
     case COMMANDS.deleteValue.code:
       return { type: 'deleteValue', tree: readTree(fields, 2), path: readPath(fields[1]) };
     case COMMANDS.setRules.code:
@@ -272,14 +285,13 @@ function readContent(value: unknown): ContentCommand | LeaderCommand {
 
 /** The fields of a write without its stamp. */
 function writeFields(write: WriteCommand): Plain[] {
-  return [write.author, write.idempotencyKey, ...contentOf(write), ...(write.isByAdmin ? [BY_ADMIN] : [])];
+  const flags = (write.isByAdmin ? BY_ADMIN : 0) | (write.isStrict ? STRICT : 0);
+  return [write.author, write.idempotencyKey, ...contentOf(write), ...(flags === 0 ? [] : [flags])];
 }
 
-/**
- * The field that marks a write as `isByAdmin`. It follows the operations. Only the formats from `HOSTS_LEVEL` on can
- * have it.
- */
+/** The bits of the optional field that follows the operations. Only the formats from `HOSTS_LEVEL` on can have it. */
 const BY_ADMIN = 1;
+const STRICT = 2;
 
 /** The preconditions and operations of a write. Equal requests have equal content, regardless of the sender and the time. */
 export function contentOf({ preconditions, operations }: WriteCommand): [Plain[][], Plain[][]] {
@@ -289,10 +301,11 @@ export function contentOf({ preconditions, operations }: WriteCommand): [Plain[]
 
 function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
   const [author, key, preconditions, operations, ...rest] = readList(value);
-  const isByAdmin = rest.length === 1 && rest[0] === BY_ADMIN;
-  if (rest.length > 0 && !isByAdmin)
+  const flags =
+    [BY_ADMIN, STRICT, BY_ADMIN | STRICT].find((one) => rest.length === 1 && one === rest[0]) ?? 0;
+  if (rest.length > 0 && flags === 0)
     throw new CommandFormatError(
-      `a write command must have 4 fields and an optional admin flag, but the number of fields is ${4 + rest.length}`,
+      `a write command must have 4 fields and optional flags, but the number of fields is ${4 + rest.length}`,
     );
   if (!Number.isSafeInteger(time) || time < 0) throw new CommandFormatError(`invalid time: ${time}`);
   if (undoBytes !== null && (!Number.isSafeInteger(undoBytes) || undoBytes < 0))
@@ -303,7 +316,8 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
     undoBytes,
     author: readAuthor(author),
     idempotencyKey: readKey(key),
-    ...(isByAdmin && { isByAdmin }),
+    ...((flags & BY_ADMIN) !== 0 && { isByAdmin: true }),
+    ...((flags & STRICT) !== 0 && { isStrict: true }),
     preconditions: readList(preconditions).map(readCondition),
     operations: readOperations(readList(operations)),
   };

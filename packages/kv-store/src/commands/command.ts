@@ -33,7 +33,13 @@ export type ContentCommand =
       readonly leaves: readonly Leaf[];
     }
   /** Removes each path with everything below it (DELETE; its parameter `subs` gives several paths). */
-  | { readonly type: 'delete'; readonly tree: TreeName; readonly paths: readonly string[] }
+  | {
+      readonly type: 'delete';
+      readonly tree: TreeName;
+      readonly paths: readonly string[];
+      /** Makes way for new lists. A strict write is refused if one of the paths has a child that is not an index. */
+      readonly onlyLists?: true;
+    }
   /** Removes the value of one path and keeps everything below it (KV `Del`). */
   | { readonly type: 'deleteValue'; readonly tree: TreeName; readonly path: string }
   /**
@@ -108,6 +114,11 @@ export interface WriteCommand {
    * identity tokens (JWTs). Needs feature level 3. A retry may set it differently.
    */
   readonly isByAdmin?: true;
+  /**
+   * A strict write never hides a value of the data, and never stores a hidden one. Needs `STRICT_WRITES_LEVEL`. A retry may
+   * set it differently.
+   */
+  readonly isStrict?: true;
   readonly preconditions: readonly Precondition[];
   /** Applied in this order. */
   readonly operations: Operations;
@@ -158,7 +169,9 @@ export const MAX_KEY_BYTES = 255;
 /** A write that the leader has not stamped yet. */
 export function writeOf(
   operations: Operations,
-  conditions: Partial<Pick<WriteCommand, 'author' | 'idempotencyKey' | 'isByAdmin' | 'preconditions'>> = {},
+  conditions: Partial<
+    Pick<WriteCommand, 'author' | 'idempotencyKey' | 'isByAdmin' | 'isStrict' | 'preconditions'>
+  > = {},
 ): WriteCommand {
   return {
     type: 'write',
@@ -187,7 +200,7 @@ export type WriteResult =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different request had the same idempotency key. */
   | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied, because the write conflicts with the existing hosts. */
+  /** Not applied, because the write conflicts with the existing hosts, or a strict write with the shape of the data. */
   | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
   /** The undo was refused for the reason in `obstacle`. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };

@@ -324,9 +324,13 @@ export const CONFLICT_CAUSES = [
   'otherTenant',
   /** The data at the path `host` remain from a removed host or profile of the tenant `address`. */
   'tenantLeftData',
+  /** A strict write has a value for the data path `address`, which has children. */
+  'hasChildren',
+  /** A strict write has a list for the data path `address`, which has children that are not indexes. */
+  'notAList',
 ] as const;
 
-/** Why the hosts in the state forbid a write. */
+/** Why the hosts in the state, or the shape of the data, forbid a write. */
 export interface HostConflict {
   readonly cause: (typeof CONFLICT_CAUSES)[number];
   readonly host: string;

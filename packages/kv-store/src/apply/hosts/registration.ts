@@ -38,6 +38,8 @@ interface PlanningState {
   readonly settings: SettingsTable;
   /** Whether the idempotency key or a precondition keeps the write from being applied. */
   readonly isRefused: () => boolean;
+  /** False if the write is strict, and would be refused or would replace a value above its leaves. */
+  readonly fitsData: (operations: readonly ContentCommand[]) => boolean;
   /** Starts the edits of the write's version. */
   readonly editHosts: () => HostEdits;
 }
@@ -50,7 +52,7 @@ export function planRegistration(write: WriteCommand, state: PlanningState): Reg
     return null;
   const edits = state.editHosts();
   const commands = new HostPlan(edits, state.settings, state.featureLevel).expand(operations, write);
-  if ('cause' in commands || !areNew(hosts, edits.records)) return null;
+  if ('cause' in commands || !areNew(hosts, edits.records) || !state.fitsData(operations)) return null;
   return { hosts, commands, records: edits.records.changed() };
 }
 

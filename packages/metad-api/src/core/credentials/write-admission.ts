@@ -33,8 +33,8 @@ export function storedKeyOf(view: StateView, { name }: Identity, key: string): s
 }
 
 /**
- * Returns a problem if the write would hide a value that the identity may not change. A write to `/a/b` hides the value
- * of `/a`: reads then show the branch instead.
+ * Returns a problem if the write would displace a value that the identity may not change. A write to `/a/b` replaces
+ * or hides the value of `/a`.
  */
 function findHiding(view: StateView, identity: Identity, operations: Operations): Problem | null {
   for (const allowed of identity.scopes.write ?? []) {

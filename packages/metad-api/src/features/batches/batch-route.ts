@@ -303,12 +303,7 @@ function* recordOperation(item: OperationItem, path: string, context: BatchConte
   return yield* putHost({ name, document: value, creates: item.patch === undefined }, context, context.size);
 }
 
-function* treeOperation(
-  item: OperationItem,
-  kind: TreeKind,
-  path: string,
-  size: WriteSize,
-): Steps<Checked<ContentCommand>> {
+function* treeOperation(item: OperationItem, kind: TreeKind, path: string, size: WriteSize): Steps<Commands> {
   if (item.hosts !== undefined) return refuse(badRequest(`"hosts" is only allowed for ${RULES_TARGET}`));
   if (item.value === undefined) return yield* deleteFromTree(kind, { path, names: item.subs ?? null }, size);
   if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed with "delete"'));

@@ -82,7 +82,7 @@ export function* putProfile(
   if (data === undefined) return ok([profile]);
   const written = { path: profilePathOf(name), document: data ?? {} };
   const replaced = yield* writeTree(dataTree(limits), 'replace', written, size);
-  return replaced.type === 'ok' ? ok([profile, replaced.value]) : replaced;
+  return replaced.type === 'ok' ? ok([profile, ...replaced.value]) : replaced;
 }
 
 function findKeyOfOneHost(base64: string): Problem | null {

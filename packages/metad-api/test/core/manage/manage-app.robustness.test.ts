@@ -126,7 +126,7 @@ const batch = fc.oneof(
   fc.anything({ withNullPrototype: false }),
 );
 
-const STATUSES = [200, 304, 400, 404, 405, 410, 412, 413, 414, 422, 503];
+const STATUSES = [200, 304, 400, 404, 405, 409, 410, 412, 413, 414, 422, 503];
 
 test('every request gets an answer, and no request causes an internal error', async () => {
   const errors: unknown[] = [];

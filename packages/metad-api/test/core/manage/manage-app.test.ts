@@ -46,6 +46,7 @@ describe('data', () => {
     expect(await shown(node, '/v1/data')).toEqual({});
     expect(node.replica.commands.map(({ type }) => type)).toEqual([
       'merge',
+      'delete',
       'merge',
       'replace',
       'delete',

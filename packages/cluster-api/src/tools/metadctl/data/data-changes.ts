@@ -1,8 +1,8 @@
-import { isAtOrBelow, parentOf } from '@metad/kv-store/internal';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import type { BatchOperation } from '@metad/metad-api/client';
 import { type Difference, dataDifference } from '../../shared/differences.ts';
 import type { Leaves } from '../../shared/files/leaves.ts';
-import { branchesAbove } from '../../shared/files/tree.ts';
+import { branchesAbove, type Parsed } from '../../shared/files/tree.ts';
 import { findAtOrAbove, findUncovered } from '../../shared/hidden-values.ts';
 import type { Values } from '../../shared/values.ts';
 import {
@@ -12,6 +12,7 @@ import {
   mergeOf,
   type PathChange,
   targetOf,
+  valuesAt,
 } from '../../shared/values.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
@@ -25,35 +26,37 @@ import { type Content, valueAbove } from './selection.ts';
 /** Maximum number of operations in a batch. */
 const MAX_OPERATIONS = 1000;
 
-/** Returns a warning for each list that keeps old items after the new ones, because a merge removes nothing. */
-export function describeLeftoverItems({ lists, values, branches }: Leaves, before: Values): string[] {
-  const listsWithLeftovers = new Set<string>();
+/**
+ * Merges a document into the values `before`, as a PUT does: its lists replace the old ones. Throws a CommandError if a
+ * value or a list is written to a branch that it may not replace.
+ */
+export function merge(before: Values, { values, lists }: Leaves): Values {
+  const kept = new Map(before);
   for (const path of lists.size === 0 ? [] : before.keys()) {
-    for (let item = path, up = parentOf(item); up !== null; item = up, up = parentOf(up))
-      if (lists.has(up) && !values.has(item) && !branches.has(item)) listsWithLeftovers.add(up);
+    const list = [...branchesAbove([path]), path].filter((one) => lists.has(one)).sort()[0];
+    if (list === undefined) continue;
+    if (!/^(?:\/(?:0|[1-9]\d*)(?:\/|$)|$)/.test(path.slice(list.length))) throw inTheWay(list, 'a list');
+    kept.delete(path);
   }
-  return [...listsWithLeftovers].map(
-    (list) =>
-      `${list} keeps old items that are not in the new list; to remove them, run metadctl put ${list} --replace with a file that contains only the list`,
-  );
+  const branches = branchesAbove(kept.keys());
+  const hidden = [...values.keys()].find((path) => branches.has(path));
+  if (hidden !== undefined) throw inTheWay(hidden, 'a value');
+  return new Map([...kept, ...values]);
 }
 
-/** Merges `added` into `before`. Throws a CommandError if an added value would be hidden by an existing branch. */
-export function merge(before: Values, added: Values): Values {
-  if (before.size === 0) return added;
-  const branches = branchesAbove(before.keys());
-  const hidden = [...added.keys()].find((path) => branches.has(path));
-  if (hidden === undefined) return new Map([...before, ...added]);
-  throw new CommandError(
-    `${hidden} has values below it, so it can't have a value itself; add --replace to remove them`,
+function inTheWay(path: string, what: string): CommandError {
+  return new CommandError(
+    `${path} has values below it, so it can't have ${what} itself; add --replace to remove them`,
     EXIT.conflict,
   );
 }
 
 /** Plans a write for a credential that may not read, so the old values are unknown. */
-export function planBlindWrite(path: string, values: Values): PlannedWrite {
-  const differences = [...values].map(([leaf, to]) => dataDifference(leaf, { from: undefined, to }));
-  return { differences, batch: { do: [mergeOf(path, differences)] } };
+export function planBlindWrite(path: string, document: Parsed): PlannedWrite {
+  const differences = [...valuesAt(path, document)].map(([leaf, to]) =>
+    dataDifference(leaf, { from: undefined, to }),
+  );
+  return { differences, batch: { do: [{ put: targetOf('/v1/data', path), value: document.tree }] } };
 }
 
 type Session = Pick<ManageSession, 'client' | 'signal'>;
@@ -65,13 +68,13 @@ type Session = Pick<ManageSession, 'client' | 'signal'>;
  * /a. Removing the last value below /a deletes a hidden value at /a.
  *
  * A batch that removes something fails if the content has changed since it was read. With `requiresUnchanged`, a batch
- * that only adds or changes values fails then, too.
+ * that only adds or changes values fails then, too. With `isMerge`, the removed values are deleted one by one.
  */
 export async function planChanges(
   changes: readonly PathChange[],
   content: Content,
   session: Session,
-  { requiresUnchanged = false }: { readonly requiresUnchanged?: boolean } = {},
+  { requiresUnchanged = false, isMerge = false } = {},
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
   const { path, values, version } = content;
@@ -80,14 +83,23 @@ export async function planChanges(
   const uncovered = await findUncovered(client, { roots: [path], values, version }, requested, { signal });
   const differences = [...uncovered.differences, ...covered.differences, ...requested];
   // A merge can't remove values. So if any value is removed, each changed path is replaced whole.
-  const replaced = requested.some(({ to }) => to === null) ? changes : [];
+  const removed = requested.filter(({ to }) => to === null);
+  const replaced = removed.length > 0 && !isMerge ? changes : [];
   const replacedPaths = new Set(replaced.map((change) => change.path));
-  const deleted = [...uncovered.branches, ...covered.differences.map(({ place }) => place)].filter(
-    (branch) => findAtOrAbove(branch, replacedPaths) === null,
-  );
+  const deleted = [
+    ...uncovered.branches,
+    ...[...covered.differences, ...(isMerge ? removed : [])].map(({ place }) => place),
+  ].filter((branch) => findAtOrAbove(branch, replacedPaths) === null);
   const operations = [
     ...deleted.map(deletionOf),
-    ...(replaced.length === 0 ? [mergeOf(path, requested)] : replaced.map(replacementOf)),
+    ...(replaced.length === 0
+      ? [
+          mergeOf(
+            path,
+            requested.filter(({ to }) => to !== null),
+          ),
+        ]
+      : replaced.map(replacementOf)),
   ];
   const needsCondition = (requiresUnchanged || deleted.length + replaced.length > 0) && values.size > 0;
   return {

@@ -2,12 +2,11 @@ import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { Leaves } from '../../shared/files/leaves.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
-import { valuesAt } from '../../shared/values.ts';
 import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
-import { describeLeftoverItems, merge, planBlindWrite, planChanges } from './data-changes.ts';
+import { merge, planBlindWrite, planChanges } from './data-changes.ts';
 import { collectFilters, type Filter, isForbidden, select } from './selection.ts';
 
 interface DataFlags extends WriteFlags {
@@ -18,8 +17,6 @@ interface PutFlags extends DataFlags, FormatFlags {
   readonly file?: string;
   readonly replace?: true;
 }
-
-const MAX_WARNINGS = 10;
 
 const PUT_NOTES = `
 The value is stored as text, exactly as typed. If it looks like an option, write
@@ -65,24 +62,19 @@ async function planPut(
     if (mayWriteWithoutReading && isForbidden(error)) return null;
     throw error;
   });
-  if (found === null) return planBlindWrite(path, valuesAt(path, document));
+  if (found === null) return planBlindWrite(path, document);
   const { content, matches, hasWildcard } = found;
   const changes = [...matches].map(([match, before]) => {
     const leaves = new Leaves().add(match, document);
-    if (replace) return { path: match, before, after: leaves.values, leftoverWarnings: [] };
-    return {
-      path: match,
-      before,
-      after: merge(before, leaves.values),
-      leftoverWarnings: describeLeftoverItems(leaves, before),
-    };
+    return { path: match, before, after: replace ? leaves.values : merge(before, leaves) };
   });
-  const plan = await planChanges(changes, content, { client, signal }, { requiresUnchanged: hasWildcard });
-  const warnings = [
-    ...(plan.warnings ?? []),
-    ...changes.flatMap(({ leftoverWarnings }) => leftoverWarnings),
-  ].slice(0, MAX_WARNINGS);
-  return { ...plan, warnings, needsConsent: hasWildcard };
+  const plan = await planChanges(
+    changes,
+    content,
+    { client, signal },
+    { requiresUnchanged: hasWildcard, isMerge: !replace },
+  );
+  return { ...plan, needsConsent: hasWildcard };
 }
 
 function documentOf(value: string | undefined, flags: PutFlags): Parsed {

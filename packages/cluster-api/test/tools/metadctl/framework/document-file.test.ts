@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { describeLeftoverItems } from '../../../../src/tools/metadctl/data/data-changes.ts';
+import { merge } from '../../../../src/tools/metadctl/data/data-changes.ts';
 import { type FormatFlags, readDocument } from '../../../../src/tools/metadctl/framework/document-file.ts';
 import { forStream } from '../../../../src/tools/metadctl/framework/output.ts';
 import { formatYaml } from '../../../../src/tools/shared/files/format-yaml.ts';
@@ -156,10 +156,14 @@ test('refuses a large or endless file without reading it all', () => {
   for (const name of [file, '/dev/zero']) expect(() => readDocument(name)).toThrow('is larger than 64 MiB');
 });
 
-test('names the lists whose tails stay', () => {
-  const leaves = new Leaves().add('/', parseTree('{a: [x], b: [x, y], c: []}', 'a'));
-  const before = new Map(['/a/0', '/a/1/k', '/b/0', '/c/0', '/d/1'].map((path) => [path, '']));
-  expect(describeLeftoverItems(leaves, before).map((text) => text.split(' ')[0])).toEqual(['/a', '/c']);
+test('a merged list replaces a list or a value, but no other branch', () => {
+  const leaves = new Leaves().add('/', parseTree('{a: [[x]], b: [x], c: []}', 'a'));
+  const valuesAt = (...paths: string[]) => new Map(paths.map((path) => [path, '']));
+  const merged = merge(valuesAt('/a/0/k', '/a/1', '/b', '/c/0', '/d/1'), leaves);
+  expect([...merged.keys()].sort()).toEqual(['/a/0/0', '/b/0', '/d/1']);
+  expect(() => merge(valuesAt('/c/0', '/c/01'), leaves)).toThrow(
+    "/c has values below it, so it can't have a list",
+  );
 });
 
 test('only a terminal gets control characters escaped', () => {

@@ -1,14 +1,5 @@
-import type { Leaf } from '@metad/kv-store';
 import { joinPath, ROOT } from '@metad/kv-store/internal';
-import {
-  badRequest,
-  type Checked,
-  invalidJson,
-  ok,
-  type Problem,
-  refuse,
-  tooLarge,
-} from '../../http/problem.ts';
+import { badRequest, invalidJson, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import { describePathExcess, findPathExcess, findWrittenExcess } from '../../http/target.ts';
 import {
   isJsonArray,
@@ -27,18 +18,9 @@ export function dataTree(limits: LeafLimits): TreeKind {
   return {
     tree: 'data',
     locate: (path) => path,
-    leavesOf: (path, document, size) => leavesAt(path, flatten(path, document, limits, size)),
+    leavesOf: (path, document, size) => flatten(path, document, limits, size),
     childName: (_path, name) => (name.trim() === '' ? null : name),
   };
-}
-
-/**
- * This generator is outside `dataTree` for speed. Each registration of a host calls `dataTree`, and V8 would create a
- * prototype for each new generator function.
- */
-function* leavesAt(path: string, reading: Steps<Checked<Leaf[]>>): ReturnType<TreeKind['leavesOf']> {
-  const leaves = yield* reading;
-  return leaves.type === 'ok' ? ok({ path, leaves: leaves.value }) : leaves;
 }
 
 /**
@@ -54,15 +36,20 @@ export function* flatten(
   document: JsonValue,
   limits: LeafLimits,
   size: WriteSize,
-): Steps<Checked<Leaf[]>> {
+): ReturnType<TreeKind['leavesOf']> {
   const flattener = new Flattener(base, document, limits, size);
   const problem = yield* flattener.add(document, '');
-  return problem === null ? ok([...flattener.leaves]) : refuse(problem);
+  return problem === null
+    ? ok({ path: base, leaves: [...flattener.leaves], lists: flattener.lists })
+    : refuse(problem);
 }
 
 class Flattener {
   /** Values by path. If a path occurs twice, the last value is used. */
   readonly leaves = new Map<string, string>();
+  /** The paths of the arrays that are not inside another array. */
+  readonly lists: string[] = [];
+  #isInList = false;
   readonly #base: string;
   readonly #document: JsonValue;
   readonly #limits: LeafLimits;
@@ -80,10 +67,23 @@ class Flattener {
     if (this.#size.steps.shouldYieldAfter(1, below.length)) yield;
     if (isJsonObject(value)) return yield* this.#addFields(value, below);
     if (!isJsonArray(value)) return this.#addLeaf(value, below);
-    for (const [i, item] of value.entries()) {
+    return yield* this.#addItems(value, below);
+  }
+
+  *#addItems(items: readonly JsonValue[], below: string): Steps<Problem | null> {
+    const wasInList = this.#isInList;
+    if (!wasInList) {
+      const path = joinPath(this.#base, below || ROOT);
+      const excess = this.#size.addName(path.length);
+      if (excess !== null) return excess;
+      this.lists.push(path);
+    }
+    this.#isInList = true;
+    for (const [i, item] of items.entries()) {
       const problem = yield* this.add(item, `${below}/${i}`);
       if (problem !== null) return problem;
     }
+    this.#isInList = wasInList;
     return null;
   }
 

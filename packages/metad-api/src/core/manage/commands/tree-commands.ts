@@ -14,12 +14,12 @@ export interface TreeKind {
   readonly tree: TreeName;
   /** Converts a path of the API to the stored path. Returns null if nothing can ever be stored there. */
   locate(path: string): string | null;
-  /** Converts a document that is written to `path` into leaves. Also returns the stored path. */
+  /** Converts a document that is written to `path` into leaves. Also returns the stored path, and the paths of its outermost lists. */
   leavesOf(
     path: string,
     document: JsonValue,
     size: WriteSize,
-  ): Steps<Checked<{ readonly path: string; readonly leaves: Leaf[] }>>;
+  ): Steps<Checked<{ readonly path: string; readonly leaves: Leaf[]; readonly lists?: readonly string[] }>>;
   /** Converts a name from the parameter `subs` to the stored name of a child. Returns null if no child can have it. */
   childName(path: string, name: string): string | null;
 }
@@ -36,20 +36,22 @@ export interface LeafLimits extends PathLimits {
 }
 
 /**
- * Returns the command that writes a document to a tree. `merge` (PUT) keeps other values at the path, `replace` (POST)
- * deletes them.
+ * Returns the commands that write a document to a tree. `merge` (PUT) keeps other values at the path, except the old
+ * items of the document's lists. `replace` (POST) deletes them all.
  */
 export function* writeTree(
   kind: TreeKind,
   how: 'merge' | 'replace',
   written: { readonly path: string; readonly document: JsonValue },
   size: WriteSize,
-): Steps<Checked<ContentCommand>> {
+): Steps<Checked<ContentCommand[]>> {
   const { tree } = kind;
   const found = yield* kind.leavesOf(written.path, written.document, size);
   if (found.type === 'problem') return found;
-  const { path, leaves } = found.value;
-  return ok(how === 'merge' ? { type: how, tree, leaves } : { type: how, tree, path, leaves });
+  const { path, leaves, lists = [] } = found.value;
+  if (how === 'replace') return ok([{ type: how, tree, path, leaves }]);
+  const merge = { type: how, tree, leaves };
+  return ok(lists.length === 0 ? [merge] : [{ type: 'delete', tree, paths: lists, onlyLists: true }, merge]);
 }
 
 /** Returns the command that deletes a path, or with `names` only these children. Unknown names are ignored. */

@@ -41,7 +41,7 @@ const NEEDED = {
 
 const WRITES = [
   { method: 'post', how: 'replace', summary: 'Replace the content of a path' },
-  { method: 'put', how: 'merge', summary: 'Merge a document into a path' },
+  { method: 'put', how: 'merge', summary: 'Merge a document into a path. A list replaces the old list' },
 ] as const;
 
 /** One route path of a tree: its root, or all paths below the root. */
@@ -113,7 +113,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
   const change = async (
     c: PortContext,
     headers: Headers,
-    planning: (asked: TreeKind, size: WriteSize) => Steps<Checked<ContentCommand>>,
+    planning: (asked: TreeKind, size: WriteSize) => Steps<Checked<ContentCommand | ContentCommand[]>>,
   ): Promise<Response> => {
     const asked = kindFor(c, kind, parts);
     if (asked.type === 'problem') return respond(c, asked.problem);
@@ -121,7 +121,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
     if (conditions.type === 'problem') return respond(c, conditions.problem);
     const operation = await inTurns(planning(asked.value, new WriteSize(parts.settings)));
     if (operation.type === 'problem') return respond(c, operation.problem);
-    const plan = { operations: [operation.value], preconditions: conditions.value };
+    const plan = { operations: [operation.value].flat(), preconditions: conditions.value };
     return write(c, plan, parts);
   };
   for (const { method, how, summary } of WRITES) {

@@ -18,7 +18,7 @@ export function noSuchProfile(name: string): Problem {
 }
 
 /**
- * Returns the problem for a write of a host that the state machine has refused. A sender that may not read hosts learns
+ * Returns the problem for a write of a host or of data that the state machine has refused. A sender that may not read hosts learns
  * neither the name of an address's owner nor which hosts other networks have.
  */
 export function describeConflict(
@@ -110,6 +110,15 @@ export function describeConflict(
         reason: 'conflict',
         message: `the host ${name} can't have both profiles and a mapping key "profile", because the data of its profiles is served at /self/profile; rename the mapping key`,
       };
+    case 'hasChildren':
+    case 'notAList': {
+      const mismatch =
+        cause === 'notAList'
+          ? "has children that are not items of a list, so a list can't be merged into it"
+          : "has values below it, or gets some in this write, so it can't have a value itself";
+      const message = `${JSON.stringify(address)} ${mismatch}; to replace everything at that path, use POST`;
+      return detailed<Problem>({ reason: 'conflict', message }, { path: address });
+    }
     default:
       return unreachable(cause);
   }

@@ -1,6 +1,13 @@
 import { hash } from 'node:crypto';
+import type { Operations } from '@metad/kv-store';
 import { type WriteCommand, writeOf } from '@metad/kv-store';
-import { isIdempotencyKey, isUndo, ROOT, type StateView } from '@metad/kv-store/internal';
+import {
+  isIdempotencyKey,
+  isUndo,
+  ROOT,
+  STRICT_WRITES_LEVEL,
+  type StateView,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
@@ -137,15 +144,26 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   if (reviewed.type === 'problem') return reviewed.problem;
 
   // 4. Build one command, and replicate or preview it.
-  const command = writeOf(reviewed.value.operations, {
-    author: authorOf(request, headers['x-metad-author']),
-    idempotencyKey,
-    preconditions: plan.preconditions ?? [],
-    // The state machine lets only an admin change hosts that may request identity tokens.
-    ...(isAdministrative(operations) && allows(identity, 'admin') && { isByAdmin: true }),
-  });
+  const isStrict =
+    !isUndo(operations) && parts.feed.read((view) => view.featureLevel()) >= STRICT_WRITES_LEVEL;
+  const command = writeOf(
+    isStrict ? reviewed.value.operations : withoutListRemovals(reviewed.value.operations),
+    {
+      ...(isStrict && operations.some((one) => 'tree' in one && one.tree === 'data') && { isStrict }),
+      author: authorOf(request, headers['x-metad-author']),
+      idempotencyKey,
+      preconditions: plan.preconditions ?? [],
+      // The state machine lets only an admin change hosts that may request identity tokens.
+      ...(isAdministrative(operations) && allows(identity, 'admin') && { isByAdmin: true }),
+    },
+  );
   const checked = { command, plan, request, review: reviewed.value.review, mayReadRules };
   return await (plan.isPreview ? (parts.preview?.(checked) ?? NOT_FOUND) : replicate(checked, parts));
+}
+
+/** While the cluster may have members of release 0.10.0, a list is merged by index, as they would do it. */
+function withoutListRemovals(operations: Operations): Operations {
+  return isUndo(operations) ? operations : operations.filter((one) => !('onlyLists' in one));
 }
 
 /** Refuses a rule or a mapping target with a suspect name that the data does not have. */

@@ -230,7 +230,7 @@ export function* putHost(
   if (body.data === undefined) return ok(commands);
   const written = { path: dataPathOf(name), document: body.data ?? {} };
   const data = yield* writeTree(dataTree(limits), 'replace', written, size);
-  return data.type === 'ok' ? ok([...commands, data.value]) : data;
+  return data.type === 'ok' ? ok([...commands, ...data.value]) : data;
 }
 
 /** Converts the field `next`: the grant (mapping and rules) of the host's next address in each network. */

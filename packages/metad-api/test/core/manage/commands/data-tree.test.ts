@@ -15,7 +15,7 @@ function flattenText(text: string, base = '/c'): unknown {
   const parsed = parseJson(text);
   if (parsed.type === 'problem') return parsed.problem;
   const leaves = flattenAll(base, parsed.value);
-  return leaves.type === 'ok' ? Object.fromEntries(leaves.value) : leaves.problem;
+  return leaves.type === 'ok' ? Object.fromEntries(leaves.value.leaves) : leaves.problem;
 }
 
 describe('a JSON document as leaves', () => {
@@ -175,7 +175,7 @@ test('the leaves of a document, put together again, give the document with strin
     fc.property(fc.dictionary(name, tree, { minKeys: 1 }), (document) => {
       const leaves = flattenAll('/c', JSON.parse(JSON.stringify(document)));
       const expanded: Record<string, unknown> = Object.create(null);
-      for (const [path, value] of leaves.type === 'ok' ? leaves.value : [])
+      for (const [path, value] of leaves.type === 'ok' ? leaves.value.leaves : [])
         put(expanded, path.split('/').slice(2), value);
       expect(expanded).toEqual(wellFormed(document));
     }),

@@ -1,0 +1,96 @@
+import type Database from 'better-sqlite3';
+import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
+import type { ContentCommand } from '../commands/command.ts';
+import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import type { HostConflict } from '../commands/registry.ts';
+import type { Leaf } from '../commands/state-content.ts';
+
+/** Matches a relative path that begins with the index of a list. */
+const ITEM = /^(?:0|[1-9]\d*)(?:\/|$)/;
+
+/**
+ * Checks a strict write against the shape of the data. Such a write replaces the values that its leaves would hide. It is
+ * refused if one of its own leaves would be hidden, or if it has a list for a branch that is not a list. Values that are
+ * already hidden stay as they are.
+ *
+ * The checks use the net result of the write, so one of its operations can remove what is in the way of another.
+ */
+export class StrictWrites {
+  readonly #pathsBetween: Database.Statement<[from: string, to: string], string>;
+  readonly #anyBetween: Database.Statement<[from: string, to: string]>;
+  readonly #row: Database.Statement<[path: string]>;
+
+  constructor(db: Database.Database) {
+    const between = 'SELECT path FROM data WHERE path >= ? AND path < ?';
+    this.#pathsBetween = db.prepare<[string, string], string>(between).pluck();
+    this.#anyBetween = db.prepare<[string, string]>(`${between} LIMIT 1`).pluck();
+    this.#row = db.prepare<[string]>('SELECT 1 FROM data WHERE path = ?').pluck();
+  }
+
+  /** Returns a conflict, or the commands that remove the values which the operations would hide. Changes no row. */
+  plan(operations: readonly ContentCommand[]): HostConflict | TreeCommand[] {
+    const commands = operations.filter((one): one is TreeCommand => 'tree' in one && one.tree === 'data');
+    const net = combineCommands(commands);
+    const lists = commands.flatMap((one) => (isForLists(one) ? one.paths : []));
+    if (lists.length > 0) {
+      const isRemoved = removalsOf(combineCommands(commands.filter((one) => !isForLists(one))));
+      const branch = lists.find((list) =>
+        this.#hasBelow(list, (path, relative) => !ITEM.test(relative) && !isRemoved(path)),
+      );
+      if (branch !== undefined) return { cause: 'notAList', host: '', address: branch };
+    }
+    const isRemoved = removalsOf(net);
+    const { branches, covered } = this.#branchesAbove(net.leaves);
+    const hidden = net.leaves.find(
+      ([leaf]) =>
+        branches.has(leaf) ||
+        (branches.get(parentOf(leaf) ?? ROOT) && this.#hasBelow(leaf, (path) => !isRemoved(path))),
+    );
+    if (hidden !== undefined) return { cause: 'hasChildren', host: '', address: hidden[0] };
+    return covered.map((path) => ({ type: 'deleteValue', tree: 'data', path }));
+  }
+
+  /** Returns the ancestors of the leaves, each with whether it has rows below it, and those that have a visible value. */
+  #branchesAbove(leaves: readonly Leaf[]) {
+    const branches = new Map<string, boolean>();
+    const covered: string[] = [];
+    for (const [leaf] of leaves) {
+      let isBranch = false;
+      for (let up = parentOf(leaf); up !== null && !branches.has(up); up = parentOf(up)) {
+        isBranch ||= this.#isBranch(up);
+        branches.set(up, isBranch);
+        if (!isBranch && this.#row.get(up) !== undefined) covered.push(up);
+      }
+    }
+    return { branches, covered };
+  }
+
+  #isBranch(path: string): boolean {
+    const { from, to } = rangeBelow(path);
+    return this.#anyBetween.get(from, to) !== undefined;
+  }
+
+  #hasBelow(branch: string, test: (path: string, relative: string) => boolean): boolean {
+    // Most paths have no rows below them, and an iterator costs more than this query.
+    if (!this.#isBranch(branch)) return false;
+    const { from, to } = rangeBelow(branch);
+    for (const path of this.#pathsBetween.iterate(from, to))
+      if (test(path, path.slice(from.length))) return true;
+    return false;
+  }
+}
+
+function isForLists(
+  command: TreeCommand,
+): command is Extract<TreeCommand, { type: 'delete' }> & { onlyLists: true } {
+  return command.type === 'delete' && command.onlyLists === true;
+}
+
+/** Returns a function that tells whether a change removes the stored row of a path. */
+function removalsOf({ cleared, removed }: NetChange): (path: string) => boolean {
+  const [branches, values] = [new Set(cleared), new Set(removed)];
+  return (path) => {
+    for (let at: string | null = path; at !== null; at = parentOf(at)) if (branches.has(at)) return true;
+    return values.has(path);
+  };
+}
