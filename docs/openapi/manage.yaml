@@ -4867,7 +4867,7 @@ paths:
             - write
       x-limited-to-paths: true
       operationId: mergeDataRoot
-      summary: Merge a document into a path
+      summary: Merge a document into a path. A list replaces the old list
       x-max-body-values: 200000
       parameters:
         - name: Accept
@@ -5431,7 +5431,7 @@ paths:
             - write
       x-limited-to-paths: true
       operationId: mergeData
-      summary: Merge a document into a path
+      summary: Merge a document into a path. A list replaces the old list
       x-max-body-values: 200000
       parameters:
         - name: Accept
@@ -6010,7 +6010,7 @@ paths:
         - token:
             - rules
       operationId: mergeMappingRoot
-      summary: Merge a document into a path
+      summary: Merge a document into a path. A list replaces the old list
       x-max-body-values: 200000
       parameters:
         - name: Accept
@@ -6605,7 +6605,7 @@ paths:
         - token:
             - rules
       operationId: mergeMapping
-      summary: Merge a document into a path
+      summary: Merge a document into a path. A list replaces the old list
       x-max-body-values: 200000
       parameters:
         - name: Accept

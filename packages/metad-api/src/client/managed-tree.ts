@@ -271,7 +271,7 @@ export class ManagedTree {
 
   /**
    * Merges the JSON document `value` into the content at a path. Existing values that the document does not mention are
-   * kept.
+   * kept, except that an array in the data replaces the old list.
    */
   async merge(path: string, value: JsonInput, options: TreeWriteOptions = {}): Promise<WriteResult> {
     const target = this.#target(path);
