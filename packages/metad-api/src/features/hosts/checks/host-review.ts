@@ -14,7 +14,7 @@ import {
   type StateView,
   TENANT_DATA_LEVEL,
 } from '@metad/kv-store/internal';
-import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
+import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { areSameFiles, WrittenFiles } from '../../boot-files/checks/written-files.ts';
 import { findSessionProblem, readNetwork } from '../../networks/networks.ts';
 import { UUID } from '../../records/gateway-protocol.ts';
@@ -68,9 +68,11 @@ export function reviewHosts(view: StateView, sent: readonly ContentCommand[]): C
     if (operation.type === 'releaseAddress') continue;
     const named = operation.type === 'putHost' ? (operation.macs ?? []) : [operation.address];
     const unusable = named.find((one) => NO_NIC.test(one) && !presentAddresses.includes(one));
-    if (unusable !== undefined && warnings.length < MAX_WARNINGS)
-      warnings.push(
-        `no NIC can have ${unusable}, which is a multicast MAC address or zero; check its first byte`,
+    if (unusable !== undefined)
+      return refuse(
+        badRequest(
+          `no NIC can have ${unusable}, which is a multicast MAC address or zero; check its first byte`,
+        ),
       );
     if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfEnrollment(view, operation, host, named));
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
