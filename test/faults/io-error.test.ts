@@ -1,9 +1,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../effort.ts';
-import { useCluster } from '../harness/cluster.ts';
+import { Cluster, useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -130,3 +130,20 @@ test(
     expect(cluster.process(hung).exit).toBeNull();
   },
 );
+
+test('a sole voter whose disk hangs in a checkpoint still serves its guests', skipFor(missing), async () => {
+  const alone = new Cluster();
+  onTestFinished(() => alone.close());
+  const { dataDir } = await alone.add(1, ...SHORT_LOG);
+  if ('library' in preload) alone.preload(1, preload.library, { FAULT_TRIGGER: trigger });
+  await alone.form(1);
+  await allowReader(alone.node(1));
+  await alone.manage(1, 'PUT', '/v1/data/guest', { name: 'one' });
+  writeFileSync(trigger, `hang-sqlite ${constants.errno.EIO} ${dataDir}/log.db`);
+  onTestFinished(() => rmSync(trigger));
+  const large = Array.from({ length: 4 }, () => 'x'.repeat(400_000));
+  void alone.manage(1, 'PUT', '/v1/data/large', large).catch(() => null);
+  await waitUntil(async () => (await alone.manage(1, 'GET', '/current')).status === 503, 'a stale node');
+  const answer = await alone.metadata(1, '/guest/name', READER_IP);
+  expect([answer.text, answer.headers['x-metad-stale']]).toEqual(['"one"', 'true']);
+});
