@@ -2,7 +2,8 @@ import type { ContentCommand, Operations } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
 import { profilePathOf } from '../../commands/profile.ts';
 import { dataPathOf, type HostConflict, type HostRecord } from '../../commands/registry.ts';
-import type { HostEdits } from './host-edits.ts';
+import type { ClientRows } from './client-rows.ts';
+import type { RecordEdits } from './record-edits.ts';
 
 // All tenants share the names of hosts and profiles, and a name decides where the data are. So a write that reuses a name
 // must not give one tenant's data to another tenant, unless it has `takesData`. Data can outlive their record. A registry
@@ -10,6 +11,11 @@ import type { HostEdits } from './host-edits.ts';
 //
 // Deleting the data does not remove that row, because an undo can restore them. The row has no effect while there are no
 // data or the name has a record, and is replaced when that record is removed.
+
+interface Edits {
+  readonly records: RecordEdits;
+  readonly rows: ClientRows;
+}
 
 /** The record of a host or a profile. */
 type Owner = Pick<HostRecord, 'tenant'> & Partial<Pick<HostRecord, 'id' | 'isRegistered'>>;
@@ -27,7 +33,7 @@ function pathOf(kind: 'host' | 'profile', name: string): string {
 /** Checks a planned write. The result depends on the end of the write, not on the order of its operations. */
 export function findTenantConflict(
   operations: readonly ContentCommand[],
-  { records, rows }: HostEdits,
+  { records, rows }: Edits,
 ): HostConflict | null {
   const removedProfiles = new Set(
     operations.flatMap((one) => (one.type === 'deleteProfile' ? one.name : [])),
@@ -53,7 +59,7 @@ export function findTenantConflict(
 
 /** Notes whose data remain, if this change removes a host or a profile. Call it after the data are written. */
 export function noteLeftData(
-  { records, rows }: HostEdits,
+  { records, rows }: Edits,
   {
     kind,
     name,

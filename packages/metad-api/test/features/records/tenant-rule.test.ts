@@ -32,7 +32,7 @@ async function withVmsOfRed() {
 test.for<[string, object]>([
   [NETWORK, { tenant: 'blue' }],
   [NETWORK, { enroll: ['other'] }],
-  ['/v1/profiles/base', { tenant: 'blue' }],
+  ['/v1/profiles/base', { tenant: 'blue', takeData: true }],
 ])('a write of %s with %j leaves the hosts and VMs with their tenant', async ([path, body]) => {
   const { cluster, hostsOf } = await withVmsOfRed();
   const response = await cluster.manage('PUT', path, body);
@@ -58,7 +58,7 @@ test('the tenant outlasts a time in which the network has no settings, and a res
 
 test('a network that loses its tenant lists its hosts, and refuses no VM', async () => {
   const { cluster, hostsOf } = await withVmsOfRed();
-  const response = await cluster.manage('PUT', '/v1/profiles/base', { tenant: '' });
+  const response = await cluster.manage('PUT', '/v1/profiles/base', { tenant: '', takeData: true });
   expect(response.headers.get(WARNING_HEADER)).toMatch(/^(?!.*running VMs).*loses its tenant.*hosts \\"db/);
   expect(await hostsOf(OWN, WITHOUT_HOST)).toEqual(['db', expect.stringMatching(/^vm-/)]);
 });
@@ -88,7 +88,7 @@ test.for([['red'], [''], ['', 'blue'], ['green', 'red']].map((tenants) => ({ ten
   "a VM of blue with the MAC address of red's host stays refused when the network passes on to $tenants",
   async ({ tenants }) => {
     const { cluster, hostsOf } = await withVmsOfRed();
-    await cluster.write('PUT', '/v1/profiles/base', { tenant: '' });
+    await cluster.write('PUT', '/v1/profiles/base', { tenant: '', takeData: true });
     await cluster.write('PUT', NETWORK, { tenant: 'blue' });
     cluster.hypervisor.report = reportOf(COPY);
     await cluster.probe(cluster.hypervisor, 1);
@@ -101,7 +101,7 @@ test.for([['red'], [''], ['', 'blue'], ['green', 'red']].map((tenants) => ({ ten
 
 test('an undo that would give such a VM the host is refused, even if it leaves the network without a tenant', async () => {
   const { cluster, hostsOf } = await withVmsOfRed();
-  await cluster.write('PUT', '/v1/profiles/base', { tenant: '' });
+  await cluster.write('PUT', '/v1/profiles/base', { tenant: '', takeData: true });
   const version = await cluster.write('PUT', NETWORK, { tenant: 'blue' });
   cluster.hypervisor.report = reportOf(COPY);
   await cluster.probe(cluster.hypervisor, 1);

@@ -32,7 +32,12 @@ export async function planDraft(
   { isNew, name, tenant, merge }: ProfileDraft,
   context: PlanContext,
 ): Promise<BatchPlan> {
-  if (!isNew) return planProfile(await readExistingProfile(name, context), { tenant, merge });
+  if (!isNew) {
+    const present = await readExistingProfile(name, context);
+    // The user has opened this very profile, and confirms its new tenant in the review.
+    const changesTenant = (present.before.tenant ?? tenant) !== tenant;
+    return planProfile(present, { tenant, merge, ...(changesTenant && { takeData: true }) });
+  }
   const { found, version } = await context.client.profiles.get(name, { signal: context.signal });
   if (found) throw new Error('A profile with this name exists. Choose another name');
   return planProfile({ name, before: null, version }, { tenant, merge });

@@ -60,7 +60,7 @@ export function ProfileEditor({
       )}
       <Field
         label="Tenant"
-        hint="Optional. You get a warning if you give this profile to a host of another tenant."
+        hint="Optional. The tenant owns the profile's data and boot files. You get a warning if you give this profile to a host of another tenant."
         limit={MAX_NAME_CHARACTERS}
         value={draft.tenant ?? presentTenant}
         onInput={(text) => onChange({ ...draft, tenant: text })}
