@@ -1,5 +1,6 @@
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
 import { SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { compareThrough, lastRepairOf } from '../harness/comparison.ts';
@@ -55,6 +56,12 @@ const inNamed =
   (tree: string): Damage =>
   (file) =>
     inTree(trees.get(tree) ?? tree)(file, random);
+/** A wrong value with a valid checksum. No read finds it, so the test decides when the repair begins. */
+const unnoticed: Damage = (file) => {
+  const flips = inText('data', 'Gr', 1)(file, random);
+  acceptEdits(file);
+  return flips;
+};
 const anywhere = () => inNamed(random.pick(TREES) ?? '');
 
 async function follower(): Promise<number> {
@@ -90,7 +97,7 @@ test(`a truncated leader, a kill in a repair, and unused bytes, seed ${SEED}`, a
   const repaired = await rounds.run([
     { id: 2, damage: truncation, isRunning: true, leads: true },
     { id: LEARNER, damage: inUnusedBytes },
-    { id: INVITED, damage: inText('data', 'Gr', 1), isKilled: true },
+    { id: INVITED, damage: unnoticed, isKilled: true },
   ]);
   expect(repaired.filter((id) => id !== 2)).toEqual([INVITED]);
 });
@@ -128,7 +135,7 @@ describe(`seed ${SEED}`, LONG_ONLY, () => {
     const ids = [voter, LEARNER, INVITED];
     const victims = ids.map((id) => ({
       id,
-      damage: inText('data', 'Gr', 1),
+      damage: unnoticed,
       leads: id === voter,
       isKilled: true,
     }));
@@ -144,7 +151,7 @@ test('a damaged leader does not pass its rows on to the node that replaces a vot
     expect(await cluster.read(6, 'nodes/web/name')).toMatch(/^Gr/);
     await waitUntil(async () => 'Ok' in (await cluster.changeMembership(2, [1, 2, 3, 6])), 'four voters');
   };
-  expect(await rounds.run([{ id: 1, damage: inText('data', 'Gr', 1), leads: true }], add)).toEqual([1]);
+  expect(await rounds.run([{ id: 1, damage: unnoticed, leads: true }], add)).toEqual([1]);
   await waitUntil(async () => 'Ok' in (await cluster.changeMembership(2, [1, 2, 6])), 'the removal');
   await cluster.stop(3);
   await waitUntil(async () => (await compareThrough(cluster, 6)).result === 'equal', 'equal nodes');

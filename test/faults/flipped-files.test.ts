@@ -16,6 +16,7 @@ import { buildSnapshot, MAX_FEATURE_LEVEL, restoreBackup } from '@metad/kv-store
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
 import {
   entry,
   membershipOf,
@@ -82,6 +83,7 @@ beforeAll(() => {
   for (const sql of ['CREATE TABLE filler AS SELECT zeroblob(50000)', 'DROP TABLE filler'])
     db.prepare(sql).run();
   db.close();
+  acceptEdits(at('whole/state.db'));
   copyFileSync(at('whole/state.db'), at('whole/old-layout.db'));
   giveOldLayout(at('whole/old-layout.db'));
 });
@@ -202,6 +204,7 @@ test('such a salvage has the writes in the write-ahead log', () => {
   const [file] = damaged('state.db', () => '');
   const db = new Database(file);
   db.prepare("UPDATE data SET value = 'late' WHERE path = '/long'").run();
+  acceptEdits(file);
   for (const suffix of ['', '-wal']) copyFileSync(file + suffix, at(`damaged/killed.db${suffix}`));
   db.close();
   const bytes = readFileSync(at('damaged/killed.db'));

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
-import { damage, repaired, replaceBytes, untilWaiting } from '../harness/disks.ts';
+import { damage, repaired, replaceUnnoticed, untilWaiting } from '../harness/disks.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import { type GuestRequest, TestGateway, writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
@@ -76,7 +76,7 @@ async function guestOf(tenant: Tenant) {
 }
 
 test("after a repair, each tenant's guest gets its own right value by ETag, long poll and stream", async () => {
-  await damage(cluster, DAMAGED, (file) => replaceBytes(file, RIGHT.red, WRONG));
+  await damage(cluster, DAMAGED, (file) => replaceUnnoticed(file, RIGHT.red, WRONG));
   await cluster.ready(DAMAGED);
   for (const node of [DAMAGED, WHOLE]) await untilServed(node);
   const guests = await Promise.all(TENANTS.map(guestOf));

@@ -7,7 +7,7 @@ import {
   compareAll,
   damage,
   repaired,
-  replaceBytes,
+  replaceUnnoticed,
   stateFileOf,
   statusOf,
   untilWaiting,
@@ -27,7 +27,7 @@ import { startLearner } from './learner.ts';
 const FLAGS = ['--drain_time', '0', '--compare_interval', '0'];
 const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
 const GUEST = '10.0.0.5';
-const flip = (file: string) => replaceBytes(file, RIGHT, WRONG);
+const flip = (file: string) => replaceUnnoticed(file, RIGHT, WRONG);
 
 describe('one damaged voter of three', () => {
   const cluster = useCluster();

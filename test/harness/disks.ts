@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStatus, Comparison } from '@metad/metad-api/client';
+import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
 import type { Cluster } from './cluster.ts';
 import { send } from './http.ts';
 import { waitUntil } from './wait-until.ts';
@@ -20,6 +21,12 @@ export function replaceBytes(file: string, text: string, other: string): void {
     throw new Error(`can't replace ${text} in ${file}`);
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) bytes.write(other, at);
   writeFileSync(file, bytes);
+}
+
+/** Makes a value wrong, and gives it a valid checksum, as faulty memory could. Only a comparison of the nodes can tell. */
+export function replaceUnnoticed(file: string, text: string, other: string): void {
+  replaceBytes(file, text, other);
+  acceptEdits(file);
 }
 
 /** Stops a node, damages its state file, and starts it without waiting. */

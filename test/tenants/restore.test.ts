@@ -1,5 +1,6 @@
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
+import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
 import { WARNING_HEADER } from '../../packages/metad-api/src/core/http/headers.ts';
 import { MARK_HEADER } from '../../packages/metad-api/src/features/records/gateway-protocol.ts';
 import { MAX_MARK_LENGTH } from '../../packages/metad-api/src/features/records/tenant-mark.ts';
@@ -55,6 +56,7 @@ async function openSite() {
     const version = (Math.floor(cluster.replica.version() / VERSION_STEP) + 1) * VERSION_STEP;
     db.prepare('UPDATE state SET version = ?').run(version);
     db.close();
+    acceptEdits(copy.file);
     cluster.replaceState(copy.stored());
     copy.close();
     await report();

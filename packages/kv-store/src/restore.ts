@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { logIndex, type Membership, term } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { ChecksumWriter } from './apply/checksums/row-checksums.ts';
 import { HISTORY_LIMITS, HistoryTable } from './apply/history/history-table.ts';
 import {
   decodePosition,
@@ -112,9 +113,13 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
   const db = openForWriting(part, STATE_FORMAT, RESTORE_CONNECTION);
   let position: Position;
   try {
-    namingFile(part, () => convertLayout(db));
-    namingFile(part, () => replaceSettings(db, plan));
-    position = namingFile(part, () => resetPosition(db, plan));
+    position = namingFile(part, () => {
+      convertLayout(db);
+      return new ChecksumWriter(db).track(() => {
+        replaceSettings(db, plan);
+        return resetPosition(db, plan);
+      });
+    });
   } finally {
     db.close();
   }
@@ -129,10 +134,10 @@ const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: SCRATCH_PRAGMAS };
 function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
   const before = db.prepare<[], Setting>('SELECT name, value FROM settings ORDER BY name').raw().all();
   const level = db.prepare<[], number>('SELECT feature_level FROM state').pluck().get() ?? 0;
-  const insert = db.prepare('INSERT INTO settings (name, value) VALUES (?, ?)');
+  const insert = db.prepare('INSERT INTO main.settings (name, value) VALUES (?, ?)');
   db.transaction(() => {
     // The settings include the credentials, and those of the old cluster must not be valid in the new cluster.
-    db.exec('DELETE FROM settings');
+    db.exec('DELETE FROM main.settings');
     for (const setting of settings(before, level)) insert.run(...setting);
   })();
 }

@@ -48,14 +48,14 @@ const LOCAL = { applies: 0, barriers: 0, proposals: 0 };
 test('a small write', async () => {
   const { node, expectCosts } = await fleet();
   const write = (value: string) => () => node.write('PUT', '/v1/data/app/release', value);
-  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 9 });
-  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 7 });
+  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 13 });
+  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 10 });
 });
 
 test('a registration with 12 values', async () => {
   const { node, expectCosts } = await fleet();
   const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
-  await expectCosts(register, { ...ONE_PROPOSAL, reads: 10, applies: 19 });
+  await expectCosts(register, { ...ONE_PROPOSAL, reads: 10, applies: 24 });
 });
 
 test('an enrollment, and the later reads of its VM', async () => {

@@ -5,7 +5,7 @@ import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from '../../faults/causes/sma
 import { buildAgent, missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { compareAll, damage, repaired, replaceBytes } from '../../harness/disks.ts';
+import { compareAll, damage, repaired, replaceUnnoticed } from '../../harness/disks.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 
@@ -31,7 +31,7 @@ describe(
     test('says what its repair waits for, and then its agents get the right value without a write', async () => {
       await cluster.write(1, 'dns', RIGHT);
       await cluster.client([1]).hosts.put('web', { addresses: ['127.0.2.1'], mapping: { dns: '/dns' } });
-      await damage(cluster, 3, (file) => replaceBytes(file, RIGHT, WRONG));
+      await damage(cluster, 3, (file) => replaceUnnoticed(file, RIGHT, WRONG));
       await cluster.ready(3);
       const guest = new Guest(cluster.scratch('guest'), '127.0.2.1');
       onTestFinished(() => guest.close());

@@ -2,7 +2,14 @@ import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { compareAll, damage, repaired, replaceBytes, stateFileOf, statusOf } from '../../harness/disks.ts';
+import {
+  compareAll,
+  damage,
+  repaired,
+  replaceUnnoticed,
+  stateFileOf,
+  statusOf,
+} from '../../harness/disks.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -27,7 +34,7 @@ async function readyText(id: number): Promise<string> {
 }
 
 test('an outvoted node says why it gives no backup', async () => {
-  await damage(cluster, 2, (file) => replaceBytes(file, RIGHT, WRONG), ...NO_REPAIR);
+  await damage(cluster, 2, (file) => replaceUnnoticed(file, RIGHT, WRONG), ...NO_REPAIR);
   await cluster.ready(2);
   await waitUntil(async () => {
     await cluster.client([1]).cluster.compare();
@@ -59,7 +66,7 @@ test('an invited learner is told to join by an invitation again', async () => {
   await cluster.addInvited(4, invitation.trim());
   await cluster.start(4, ...NO_REPAIR);
   await cluster.stop(4);
-  replaceBytes(stateFileOf(cluster, 4), RIGHT, WRONG);
+  replaceUnnoticed(stateFileOf(cluster, 4), RIGHT, WRONG);
   await cluster.start(4, ...NO_REPAIR);
   const text = await waitUntil(async () => {
     await cluster.client([1]).cluster.compare();

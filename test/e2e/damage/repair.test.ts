@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { verifyBackup } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { compareAll, damage, repaired, replaceBytes, statusOf, verdictsOf } from '../../harness/disks.ts';
+import { compareAll, damage, repaired, replaceUnnoticed, statusOf, verdictsOf } from '../../harness/disks.ts';
 import { json, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
 const FAST = ['--drain_time', '0'];
 const ON_REQUEST = [...FAST, '--compare_interval', '0'];
-const flip = (file: string) => replaceBytes(file, RIGHT, WRONG);
+const flip = (file: string) => replaceUnnoticed(file, RIGHT, WRONG);
 
 describe('three voters', () => {
   const cluster = useCluster();

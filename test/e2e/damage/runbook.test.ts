@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { replaceUnnoticed } from '../../harness/disks.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -53,11 +54,11 @@ function follow(block: string): Promise<string> {
   });
 }
 
-/** Changes a value in the file of a stopped node, as a bad disk would. */
+/** Changes a value in the file of a stopped node, so that only a comparison can tell. */
 async function damage(id: number, value: string): Promise<void> {
   await cluster.stop(id);
   const file = join(cluster.node(id).dataDir, 'state.db');
-  writeFileSync(file, readFileSync(file, 'latin1').replaceAll(value, `${value.slice(0, -1)}1`), 'latin1');
+  replaceUnnoticed(file, value, `${value.slice(0, -1)}1`);
   await cluster.start(id, ...FLAGS);
   await metadctlOk('status', '--wait', '--endpoints', endpoints());
 }
@@ -165,7 +166,7 @@ test('"The majority was wrong" brings back the state that a repair has replaced'
   expect(await metadctl('check', 'data', ...cluster.endpoints(4))).toEqual({
     code: 0,
     output: expect.stringMatching(
-      /\nnode 4 has no other node to compare its data with\. It passes SQLite's own checks/,
+      /\nnode 4 has no other node to compare its data with\. Its database passes SQLite's checks/,
     ),
   });
 });

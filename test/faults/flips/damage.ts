@@ -117,6 +117,16 @@ export const inUnusedBytes: Damage = (file, random) => {
   return flip(file, page.pageno, unused + random.below(cells - unused), random.below(8));
 };
 
+/** Flips any bit of the file, with the same chance for each. `onPage` gets the table or index that owns the page. */
+export function inFile(onPage: (tree: string) => void): Damage {
+  return (file, random) => {
+    const pages = query<{ name: string; pageno: number }>(file, 'SELECT name, pageno FROM dbstat');
+    const page = 1 + random.below(statSync(file).size / PAGE_BYTES);
+    onPage(pages.find(({ pageno }) => pageno === page)?.name ?? 'a free page');
+    return flip(file, page, random.below(PAGE_BYTES), random.below(8));
+  };
+}
+
 export const inHeader: Damage = (file, random) => {
   query(file, 'SELECT 1');
   return flip(file, 1, random.below(HEADER_BYTES), random.below(8));

@@ -138,7 +138,7 @@ export class FlipRounds {
 }
 
 /** A node that was repaired less than an hour ago would go into quarantine. */
-function forgetRepair(dataDir: string): void {
+export function forgetRepair(dataDir: string): void {
   const store = Store.open(dataDir);
   store.log.saveRepairRecord({ lastRepair: null });
   store.close();

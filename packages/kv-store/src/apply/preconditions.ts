@@ -47,7 +47,7 @@ export class Preconditions {
       .prepare<[number], [number, string | null]>('SELECT version, changes FROM history WHERE version > ?')
       .raw();
     this.#bytesAfter = db
-      .prepare<[number], number>('SELECT total(bytes) FROM history WHERE version > ?')
+      .prepare<[number], number>('SELECT total(bytes) FROM main.history WHERE version > ?')
       .pluck();
   }
 

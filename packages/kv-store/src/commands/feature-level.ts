@@ -110,6 +110,9 @@ export const STANDALONE_LEVEL = 10;
 /** A write may be strict, and a deletion may be limited to lists: see strict-writes.ts. */
 export const STRICT_WRITES_LEVEL = 10;
 
+/** The rows of the state have checksums, in columns that an earlier release can't handle: see row-checksums.ts. */
+export const ROW_CHECKSUMS_LEVEL = 10;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

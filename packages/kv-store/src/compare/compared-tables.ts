@@ -10,7 +10,7 @@ import { ASIDE_TABLE } from '../apply/tables/state-schema.ts';
  * is refused. Old rows are deleted only by commands of the log, so all nodes delete them at the same index.
  *
  * The hash omits what may differ between healthy nodes: table layout, row ids, column order, the text of the schema,
- * free pages, and tables that describe the file itself, such as a snapshot's manifest. compared-tables.test.ts fails
+ * free pages, checksums, and tables that describe the file itself, such as a snapshot's manifest. compared-tables.test.ts fails
  * if the state gets a table or a column that is missing here.
  */
 

@@ -1,5 +1,6 @@
 import { createHash, type Hash, hash } from 'node:crypto';
 import Database from 'better-sqlite3';
+import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
 import {
   checksumOfPosition,
   decodePosition,
@@ -33,7 +34,7 @@ const CONTENT_ERROR = /^SQLITE_(CORRUPT|NOTADB|ERROR|TOOBIG|MISMATCH)/;
 const CACHE_KIB = 8 * 1024;
 
 /**
- * Checks the pages and indexes of a state, and hashes its rows. The node may continue writing once `onPinned` is
+ * Checks the pages, indexes and checksums of a state, and hashes its rows. The node may continue writing once `onPinned` is
  * called. Blocks the thread. Throws a StoreError if the file can't be read for a reason other than its content.
  */
 export function hashState(file: string, onPinned: () => void = () => undefined): RowHash {
@@ -65,7 +66,7 @@ function findDamage(db: Database.Database): string | null {
     header('user_version') !== STATE_FORMAT.version
   )
     return 'its SQLite header does not identify it as a metad state database';
-  return findSchemaDamage(db, STATE_FORMAT) ?? findPageDamage(db);
+  return findSchemaDamage(db, STATE_FORMAT) ?? findPageDamage(db) ?? findChecksumDamage(db);
 }
 
 function hashRows(db: Database.Database): RowHash {

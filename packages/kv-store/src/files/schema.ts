@@ -21,6 +21,8 @@ export interface Schema {
   readonly neededAdditions?: (db: Database.Database, schema: string) => readonly string[];
   /** Returns the SQL of a table that exists only for a while, such as `kept_data_42`; undefined for any other name. */
   readonly passingTable?: (name: string) => string | undefined;
+  /** Adds to `model`, which has the expected tables, the optional columns that the attached database `schema` has. */
+  readonly addColumns?: (model: Database.Database, db: Database.Database, schema: string) => void;
 }
 
 /** The SQL of each table and index, by its name. */
@@ -46,6 +48,7 @@ export function ownDefinitions(db: Database.Database, format: Schema, schema = '
     model.exec(format.ddl);
     for (const name of new Set([...Object.keys(format.additions), ...names]))
       if (expected.has(name)) model.exec(format.additions[name] ?? format.passingTable?.(name) ?? '');
+    format.addColumns?.(model, db, schema);
     return new Map(readSchema(model, 'main').flatMap(({ name, sql }) => (sql === null ? [] : [[name, sql]])));
   } finally {
     model.close();

@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
+import { type ChecksumFault, findChecksumFaults, resetChecksums } from '../apply/checksums/row-checksums.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';
@@ -27,10 +28,15 @@ export interface SnapshotPlan extends SnapshotOrigin {
    */
   readonly replaces?: boolean;
   /**
-   * Whether to read only the tables, so that a damaged index or definition does no harm. A damaged key in a table is
-   * then copied unnoticed, because only the comparison with its index would show it.
+   * Whether to read only the tables, so that a damaged index or definition does no harm. Damaged rows are copied as
+   * they are, and get new checksums.
    */
   readonly salvages?: boolean;
+  /**
+   * Called for the damage that the checksums reveal in a salvage.
+   * @internal
+   */
+  readonly onFault?: (fault: ChecksumFault) => void;
 }
 
 /**
@@ -95,7 +101,7 @@ const chunkRows = 500;
  * Copies all rows into tables that are created from this release's definitions, in the order of their keys. So the new
  * file has no free pages.
  */
-function copyState({ stateFile, to, salvages = false }: SnapshotPlan, rest: () => void): void {
+function copyState({ stateFile, to, salvages = false, onFault }: SnapshotPlan, rest: () => void): void {
   // Created here, because SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
@@ -121,6 +127,9 @@ function copyState({ stateFile, to, salvages = false }: SnapshotPlan, rest: () =
             rest();
           });
       }
+      if (!salvages) return;
+      for (const fault of findChecksumFaults(db)) onFault?.(fault);
+      resetChecksums(db);
     })();
   } finally {
     db.close();

@@ -1,4 +1,5 @@
 import type Database from 'better-sqlite3';
+import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { type FileFormat, findPageDamage } from '../files/database.ts';
 import { setPragmas } from '../files/pragmas.ts';
@@ -12,8 +13,8 @@ export const SOURCE_FORMAT: FileFormat = {
 };
 
 /**
- * Throws a StoreError unless a copy would find every row of the state `file`, which is attached as `source`. Call it in
- * the transaction of the copy. With `salvages`, only the pages of the tables are checked.
+ * Throws a StoreError unless a copy would find every row of the state `file` intact. The file is attached as `source`.
+ * Call it in the transaction of the copy. With `salvages`, only the pages of the tables are checked.
  */
 export function checkSource(
   db: Database.Database,
@@ -24,7 +25,11 @@ export function checkSource(
     if (salvages) return findTableDamage(db);
     // The check looks each row up in its index.
     setPragmas(db, 'source.cache_size = -8192');
-    return findSchemaDamage(db, STATE_FORMAT, 'source') ?? findPageDamage(db, 'source.integrity_check');
+    return (
+      findSchemaDamage(db, STATE_FORMAT, 'source') ??
+      findPageDamage(db, 'source.integrity_check') ??
+      findChecksumDamage(db, 'source')
+    );
   };
   const damage = namingFile(file, findDamage, SOURCE_FORMAT.advice);
   if (damage !== null) throw damagedError(file, damage, SOURCE_FORMAT.advice);

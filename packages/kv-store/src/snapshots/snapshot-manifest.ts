@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync, writeSync } from 'node:fs';
 import type { SnapshotMeta } from '@metad/raft-core';
 import Database from 'better-sqlite3';
+import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
 import {
   checkKnownLevel,
   decodePosition,
@@ -147,12 +148,14 @@ export function verifySnapshot(file: string): SnapshotManifest {
   });
 }
 
-/** Like `verifySnapshot`, for a file that an operator specifies. Also lets SQLite check every page. Blocks the thread. */
+/** Like `verifySnapshot`, for a file that an operator specifies. Also checks every page and row. Blocks the thread. */
 export function verifyBackup(file: string): SnapshotManifest {
   const reason = unreadableReason(file);
   if (reason !== null) throw new StoreError('io', `cannot read ${file}: ${reason}`);
   const manifest = verifySnapshot(file);
   withDatabase(file, (db) => checkPages(file, db, SNAPSHOT_FILE.advice));
+  const damage = withDatabase(file, (db) => findChecksumDamage(db));
+  if (damage !== null) throw damaged(file, damage);
   return manifest;
 }
 

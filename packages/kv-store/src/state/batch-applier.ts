@@ -1,5 +1,6 @@
 import type { Entry } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { ChecksumWriter } from '../apply/checksums/row-checksums.ts';
 import { CommandApplier, type StateLimits } from '../apply/command-applier.ts';
 import type { AppliedBatch, Change, OwnerChanges } from '../apply/tables/change.ts';
 import {
@@ -15,7 +16,8 @@ import {
 import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
 import { WRITE_FORMAT } from '../commands/command-table.ts';
-import { REATTACH_LEVEL, STANDALONE_LEVEL } from '../commands/feature-level.ts';
+import { REATTACH_LEVEL, ROW_CHECKSUMS_LEVEL, STANDALONE_LEVEL } from '../commands/feature-level.ts';
+import { DatabaseSize } from '../files/database-size.ts';
 import { readCommand } from './entry-command.ts';
 import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
 
@@ -37,6 +39,7 @@ export class BatchApplier {
   readonly #applyAll: Database.Transaction<
     (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
   >;
+  readonly #checksums: ChecksumWriter;
   #commands: CommandApplier;
   #position: Position;
   /** Whether the file may still have the seal from the last `close`. */
@@ -48,10 +51,13 @@ export class BatchApplier {
     this.#db = db;
     this.#limits = limits;
     this.#pausesAtComparison = pausesAtComparison;
+    this.#checksums = new ChecksumWriter(db);
     this.#commands = new CommandApplier(db, limits);
     this.#savePosition = db.prepare(SAVE_POSITION);
     this.#saveProgress = db.prepare(SAVE_PROGRESS);
-    this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
+    this.#applyAll = db.transaction((entries, stopsAtLarge) =>
+      this.#checksums.track(() => this.#applyRows(entries, stopsAtLarge)),
+    );
     this.#position = readPosition(file, db);
     this.#isSealed = checkSeal(file, db, this.#position);
   }
@@ -71,8 +77,17 @@ export class BatchApplier {
     return result;
   }
 
+  /** Runs the next step of the migration to checksums in its own transaction. Returns false if there is none. */
+  migrateChecksums(): boolean {
+    const checksums = this.#checksums;
+    if (!checksums.isMigrating) return false;
+    this.#db.transaction(() => checksums.track(() => checksums.migrate())).immediate();
+    return true;
+  }
+
   /** Reads the position and the totals of the rows again. Call it after a rollback, or after a worker has written. */
   reload(): void {
+    this.#checksums.reload();
     this.#position = readPosition(this.#file, this.#db);
     this.#commands = new CommandApplier(this.#db, this.#limits);
   }
@@ -82,6 +97,10 @@ export class BatchApplier {
     if (entry.payload.type === 'command' && isSlowToDecode(entry.payload.data)) return [null, Infinity];
     const command = readCommand(entry, before, this.#file);
     if (command?.type === 'compareRows' && this.#pausesAtComparison()) return [command, Infinity];
+    if (command?.type === 'setFeatureLevel' && this.#needsChecksums(command.level)) {
+      const { usedBytes } = new DatabaseSize(this.#file, this.#db);
+      if (usedBytes > this.#limits.large.bytes) return [command, Infinity];
+    }
     return [command, command === null ? 0 : this.#commands.rowsOf(command, before)];
   }
 
@@ -114,9 +133,14 @@ export class BatchApplier {
     if (position.membership === this.#position.membership)
       this.#saveProgress.run(...encodeProgress(position));
     else this.#savePosition.run(...encodePosition(position));
+    if (this.#needsChecksums(position.featureLevel)) this.#checksums.enable();
     const { applied } = position;
     const batch = { applied, version: position.version, changes, ...(owners.length > 0 && { owners }) };
     return [position, { batch, results }];
+  }
+
+  #needsChecksums(featureLevel: number): boolean {
+    return featureLevel >= ROW_CHECKSUMS_LEVEL && !this.#checksums.isEnabled;
   }
 
   #applyWithoutCommand({ payload }: Entry, before: Position): Effect {

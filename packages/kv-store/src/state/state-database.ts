@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { prepareVerifiedReads } from '../apply/checksums/row-checksums.ts';
 import { STATE_FORMAT, STATE_READER_CONNECTION } from '../apply/tables/state-schema.ts';
 import type { Version } from '../commands/version.ts';
 import { limitCache, openForReading } from '../files/database.ts';
@@ -113,6 +114,7 @@ export class StateDatabase implements StateSource {
       return namingFile(file, () => {
         const view = new StateView(db, () => db.inTransaction);
         limitCache(db, CURSOR_CACHE_BYTES);
+        prepareVerifiedReads(db)();
         db.exec('BEGIN');
         // The first read determines the version that the transaction sees.
         view.version();
@@ -139,8 +141,9 @@ export class StateDatabase implements StateSource {
   }
 
   #runQuery<T>(query: (view: StateView) => T): T {
-    const { db, view, begin } = this.#connection;
+    const { db, view, begin, verifyReads } = this.#connection;
     if (!db.inTransaction) {
+      verifyReads();
       begin.run();
       view.renew();
     }
@@ -171,6 +174,7 @@ interface Connection {
   readonly file: string;
   readonly db: Database.Database;
   readonly view: StateView;
+  readonly verifyReads: () => void;
   readonly begin: Database.Statement<[]>;
   readonly end: Database.Statement<[]>;
 }
@@ -181,7 +185,8 @@ function connect(file: string, cacheBytes: number | undefined): Connection {
     return namingFile(file, () => {
       const view = new StateView(db, () => db.inTransaction);
       limitCache(db, cacheBytes);
-      return { file, db, view, begin: db.prepare('BEGIN'), end: db.prepare('COMMIT') };
+      const verifyReads = prepareVerifiedReads(db);
+      return { file, db, view, verifyReads, begin: db.prepare('BEGIN'), end: db.prepare('COMMIT') };
     });
   } catch (error) {
     db.close();

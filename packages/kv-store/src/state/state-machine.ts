@@ -10,6 +10,7 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
 import { STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
 import { checkKnownLevel, UPGRADE_ADVICE } from '../apply/tables/position.ts';
@@ -28,7 +29,7 @@ import { checkPages, limitCache, openAgain, openForWriting } from '../files/data
 import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
 import { syncFile, syncFileAsync, watchDatabase } from '../files/durable-file.ts';
 import { StickyError } from '../files/sticky-error.ts';
-import { isFull, isLocked, namingFile } from '../files/store-error.ts';
+import { damagedError, isFull, isLocked, namingFile } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { type AppliedEntries, BatchApplier } from './batch-applier.ts';
 import { LargeJobs } from './large-jobs.ts';
@@ -329,6 +330,25 @@ export class StateMachine {
   /** Reads the whole file. Throws a StoreError if it is damaged. */
   checkPages(): void {
     checkPages(this.#file, this.#db);
+    const damage = namingFile(this.#file, () => findChecksumDamage(this.#db));
+    if (damage !== null) throw damagedError(this.#file, damage);
+  }
+
+  /**
+   * Adds checksums to a few of the rows that were written below `ROW_CHECKSUMS_LEVEL`. Returns false if no row needs
+   * one, if the disk is full, or if another connection is writing.
+   * @internal
+   */
+  migrateChecksums(): boolean {
+    if (this.#largeJobs.isRunning) return false;
+    try {
+      if (!this.#error.attempt(() => this.#batches.migrateChecksums())) return false;
+    } catch (error) {
+      if (isFull(error) || isLocked(error)) return false;
+      throw error;
+    }
+    this.checkpoints.runIfDue();
+    return true;
   }
 
   /**

@@ -429,7 +429,7 @@ function prepareTree(db: Database.Database, table: TreeName) {
         `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
-    count: db.prepare<[], number>(`SELECT count(*) FROM ${table}`).pluck(),
+    count: db.prepare<[], number>(`SELECT count(*) FROM main.${table}`).pluck(),
     values: db
       .prepare<[after: string, limit: number], Leaf>(
         `SELECT path, value FROM ${table} WHERE path > ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,

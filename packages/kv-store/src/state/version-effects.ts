@@ -326,9 +326,9 @@ const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
     AND (instr(value, 'nodes') OR instr(value, '/.') OR instr(value, '/"') OR trim(value, '/') = '')))`;
 
 function prepareStatements(db: Database.Database) {
-  const kept = 'SELECT kind, name, before FROM main.kept WHERE version = ? AND kind';
+  const kept = 'SELECT kind, name, before FROM kept WHERE version = ? AND kind';
   const versionIn = (table: string, key: string) =>
-    db.prepare<[name: string], Version>(`SELECT version FROM main.${table} WHERE ${key} = ?`).pluck();
+    db.prepare<[name: string], Version>(`SELECT version FROM ${table} WHERE ${key} = ?`).pluck();
   return {
     lastWrite: {
       data: versionIn('data', 'path'),
@@ -359,7 +359,7 @@ function prepareStatements(db: Database.Database) {
       .pluck(),
     keptPage: db
       .prepare<[version: number, kind: string, after: string, limit: number], AccessPrior>(
-        `SELECT kind, name, iif(kind = 'data' AND before IS NOT NULL, '', before) FROM main.kept
+        `SELECT kind, name, iif(kind = 'data' AND before IS NOT NULL, '', before) FROM kept
          WHERE version = ? AND kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
       )
       .raw(),
@@ -372,9 +372,9 @@ function prepareStatements(db: Database.Database) {
     // the host that the key led to (`substr` cuts off `/nodes/`): the record then tells whether the host was removed.
     ended: db
       .prepare<[after: number, last: number], [kind: string, name: string, before: string]>(
-        `SELECT kind, name, before FROM undo JOIN main.kept ON kept.version = undo.version AND kind IN ('host', 'mapping')
+        `SELECT kind, name, before FROM undo JOIN kept ON kept.version = undo.version AND kind IN ('host', 'mapping')
          WHERE undo.version > ? AND undo.version <= ? AND removed = 1 AND before IS NOT NULL
-           AND (kind = 'host' OR name GLOB '*/node' AND NOT EXISTS (SELECT 1 FROM main.kept AS record
+           AND (kind = 'host' OR name GLOB '*/node' AND NOT EXISTS (SELECT 1 FROM kept AS record
              WHERE record.version = undo.version AND record.kind = 'host' AND record.name = substr(kept.before, 8)))`,
       )
       .raw(),

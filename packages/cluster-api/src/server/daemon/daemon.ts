@@ -10,6 +10,7 @@ import { cacheSizes } from '../config/cache-sizes.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
+import { startChecksumMigration } from '../node/integrity/checksum-migration.ts';
 import { mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { IdentityError } from '../node/membership/identity.ts';
@@ -183,6 +184,7 @@ export class Daemon {
     parts.deletedFiles.start(tasks.untilDrain);
     parts.clocks.start(tasks.untilDrain);
     store.startCheckpoints();
+    startChecksumMigration(parts, tasks.untilDrain);
     parts.snapshots.start();
     parts.digests.start(tasks.untilNodeStops);
     parts.peerDisks.start(tasks.untilStoreCloses);

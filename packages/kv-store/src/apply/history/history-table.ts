@@ -52,17 +52,17 @@ export class HistoryTable {
   constructor(db: Database.Database, limits: HistoryLimits) {
     this.#limits = limits;
     this.#insert = db.prepare(
-      'INSERT INTO history (version, time, author, bytes, changes) VALUES (?, ?, ?, ?, ?)',
+      'INSERT INTO main.history (version, time, author, bytes, changes) VALUES (?, ?, ?, ?, ?)',
     );
     this.#oldest = db
       .prepare<[], [Version, number]>('SELECT version, bytes FROM history ORDER BY version')
       .raw();
-    this.#removeUpTo = db.prepare('DELETE FROM history WHERE version <= ?');
+    this.#removeUpTo = db.prepare('DELETE FROM main.history WHERE version <= ?');
     this.#changes = db
       .prepare<[number], string | null>('SELECT changes FROM history WHERE version = ?')
       .pluck();
-    this.#update = db.prepare('UPDATE history SET changes = ?, bytes = bytes + ? WHERE version = ?');
-    const sums = 'SELECT count(*), coalesce(sum(bytes), 0) FROM history';
+    this.#update = db.prepare('UPDATE main.history SET changes = ?, bytes = bytes + ? WHERE version = ?');
+    const sums = 'SELECT count(*), coalesce(sum(bytes), 0) FROM main.history';
     [this.#versions, this.#bytes] = db.prepare<[], [number, number]>(sums).raw().get() ?? [0, 0];
   }
 

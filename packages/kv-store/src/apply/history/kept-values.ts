@@ -2,7 +2,7 @@ import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { Version } from '../../commands/version.ts';
 import { RowInserter } from '../../files/row-inserter.ts';
-import { asideTables, purgeAside } from './aside-tables.ts';
+import { asideTables, dropAside, purgeAside } from './aside-tables.ts';
 import type { PriorValue } from './history-changes.ts';
 
 /** All nodes must have the same limits, or their rows would differ. */
@@ -121,12 +121,13 @@ export class KeptValues {
     const db = this.#db;
     const steps = [
       "DELETE FROM main.kept WHERE version = :version AND kind IN ('data', 'file')",
-      "INSERT OR IGNORE INTO main.kept SELECT version, 'erased', '', 0, NULL FROM undo WHERE version = :version",
-      `UPDATE undo SET bytes = (SELECT sum(${rowBytes} + octet_length(name) + coalesce(octet_length(before), 0))
+      `INSERT OR IGNORE INTO main.kept (version, kind, name, removed, before)
+         SELECT version, 'erased', '', 0, NULL FROM undo WHERE version = :version`,
+      `UPDATE main.undo SET bytes = (SELECT sum(${rowBytes} + octet_length(name) + coalesce(octet_length(before), 0))
          FROM main.kept WHERE version = :version) WHERE version = :version`,
     ].map((sql) => db.prepare<{ version: number }>(sql));
     for (const version of versions) {
-      for (const { table } of asideTables(db, version)) db.exec(`DROP TABLE ${table}`);
+      for (const { table } of asideTables(db, version)) dropAside(db, table);
       for (const step of steps) step.run({ version });
     }
     [this.#versions, this.#bytes, this.#expiredBytes] = this.#statements.sums.get() ?? [0, 0, 0];
@@ -213,18 +214,18 @@ function prepareStatements(db: Database.Database) {
     sums: db
       .prepare<[], [versions: number, bytes: number, expiredBytes: number]>(
         `SELECT count(*) FILTER (WHERE expired = 0), coalesce(sum(bytes) FILTER (WHERE expired = 0), 0),
-           coalesce(sum(bytes) FILTER (WHERE expired = 1), 0) FROM undo`,
+           coalesce(sum(bytes) FILTER (WHERE expired = 1), 0) FROM main.undo`,
       )
       .raw(),
     addVersion: db.prepare<[version: number, time: number, author: string, bytes: number]>(
-      'INSERT INTO undo (version, time, author, bytes) VALUES (?, ?, ?, ?)',
+      'INSERT INTO main.undo (version, time, author, bytes) VALUES (?, ?, ?, ?)',
     ),
     oldest: db
       .prepare<[], Version>('SELECT version FROM undo WHERE expired = 0 ORDER BY version LIMIT 1')
       .pluck(),
     expire: db
       .prepare<[version: number], number>(
-        'UPDATE undo SET expired = 1 WHERE version = ? AND expired = 0 RETURNING bytes',
+        'UPDATE main.undo SET expired = 1 WHERE version = ? AND expired = 0 RETURNING bytes',
       )
       .pluck(),
     expired: db
@@ -241,6 +242,6 @@ function prepareStatements(db: Database.Database) {
       'DELETE FROM main.kept WHERE version = ? AND (kind, name) < (?, ?)',
     ),
     removeAll: db.prepare<[version: number]>('DELETE FROM main.kept WHERE version = ?'),
-    removeVersion: db.prepare<[version: number]>('DELETE FROM undo WHERE version = ?'),
+    removeVersion: db.prepare<[version: number]>('DELETE FROM main.undo WHERE version = ?'),
   };
 }

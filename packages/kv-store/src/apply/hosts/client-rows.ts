@@ -156,7 +156,7 @@ function prepareStatements(db: Database.Database) {
       .pluck(),
     exceed: db
       .prepare<[number, number], 0 | 1>(
-        'SELECT (SELECT 1 FROM mapping LIMIT 1 OFFSET ?) IS 1 OR (SELECT 1 FROM rules LIMIT 1 OFFSET ?) IS 1',
+        'SELECT (SELECT 1 FROM main.mapping LIMIT 1 OFFSET ?) IS 1 OR (SELECT 1 FROM main.rules LIMIT 1 OFFSET ?) IS 1',
       )
       .pluck(),
   };

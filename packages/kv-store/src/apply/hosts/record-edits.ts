@@ -40,12 +40,15 @@ export class RecordEdits {
   constructor(db: Database.Database) {
     this.stored = new RegistryView(db);
     this.reports = new ReportTable(db);
-    this.#added = new RowInserter(db, 'INSERT OR IGNORE INTO registry (kind, name, version, touched, value)');
-    this.#update = db.prepare(
-      'UPDATE registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
+    this.#added = new RowInserter(
+      db,
+      'INSERT OR IGNORE INTO main.registry (kind, name, version, touched, value)',
     );
-    this.#remove = db.prepare('DELETE FROM registry WHERE kind = ? AND name = ?');
-    this.#touch = db.prepare('UPDATE registry SET touched = ? WHERE kind = ? AND name = ?');
+    this.#update = db.prepare(
+      'UPDATE main.registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
+    );
+    this.#remove = db.prepare('DELETE FROM main.registry WHERE kind = ? AND name = ?');
+    this.#touch = db.prepare('UPDATE main.registry SET touched = ? WHERE kind = ? AND name = ?');
   }
 
   get(kind: RowKind, name: string): string | null {

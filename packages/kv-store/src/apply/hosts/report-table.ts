@@ -15,9 +15,9 @@ export class ReportTable {
   constructor(db: Database.Database) {
     this.#stored = new RegistryView(db);
     this.#set = db.prepare(
-      "INSERT OR REPLACE INTO registry (kind, name, version, touched, value) VALUES ('report', ?, 0, 0, ?)",
+      "INSERT OR REPLACE INTO main.registry (kind, name, version, touched, value) VALUES ('report', ?, 0, 0, ?)",
     );
-    this.#remove = db.prepare("DELETE FROM registry WHERE kind = 'report' AND name = ?");
+    this.#remove = db.prepare("DELETE FROM main.registry WHERE kind = 'report' AND name = ?");
   }
 
   apply(command: ReportCommand, time: number): void {

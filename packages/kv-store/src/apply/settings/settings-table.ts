@@ -27,8 +27,8 @@ export class SettingsTable {
         'SELECT name, value FROM settings WHERE name >= ? AND name < ? ORDER BY name',
       )
       .raw();
-    this.#set = db.prepare('INSERT OR REPLACE INTO settings (name, value) VALUES (?, ?)');
-    this.#remove = db.prepare('DELETE FROM settings WHERE name = ?');
+    this.#set = db.prepare('INSERT OR REPLACE INTO main.settings (name, value) VALUES (?, ?)');
+    this.#remove = db.prepare('DELETE FROM main.settings WHERE name = ?');
   }
 
   /** The value of a setting; empty if it is not set. */

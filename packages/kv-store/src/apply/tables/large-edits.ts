@@ -2,9 +2,10 @@ import type Database from 'better-sqlite3';
 import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { asideTable, asideTables } from '../history/aside-tables.ts';
+import { subtractChecksums, withPlainTable } from '../checksums/row-checksums.ts';
+import { asideTable, asideTables, dropAside } from '../history/aside-tables.ts';
 import type { KeptWriter } from '../history/kept-values.ts';
-import { treeTable } from './state-schema.ts';
+import { createTreeTable } from './state-schema.ts';
 
 /** All nodes must have the same limits, or their rows would differ. */
 export interface LargeLimits {
@@ -64,7 +65,7 @@ export class LargeEdits {
     // With a bare parameter as its limit, SQLite would compile the statement again for each call.
     this.#measure = db.prepare(
       `SELECT count(*) AS rows, coalesce(sum(bytes), 0) AS bytes FROM (
-         SELECT octet_length(path) + octet_length(value) AS bytes FROM ${tree} WHERE path >= ? AND path < ?
+         SELECT octet_length(path) + octet_length(value) AS bytes FROM main.${tree} WHERE path >= ? AND path < ?
          LIMIT CAST(? AS INTEGER))`,
     );
   }
@@ -94,21 +95,28 @@ export class LargeEdits {
     const spare = db.prepare<[string]>('INSERT OR IGNORE INTO spared (path) VALUES (?)');
     for (const path of except) spare.run(path);
     const aside = asideTable(this.#tree, version);
-    if (this.#countRows(this.#tree) < 2 * removedRows) {
-      // More than half of the rows are removed, so it is cheaper to move those that stay.
-      db.exec(`ALTER TABLE ${this.#tree} RENAME TO ${aside}; ${treeTable(this.#tree)}`);
-      this.#move(gapsBetween(ranges), aside, this.#tree);
-      this.#moveSpared(aside);
-    } else if (keepsRemovedRows) {
-      db.exec(treeTable(this.#tree, aside));
-      this.#move(ranges, this.#tree, aside);
-      this.#moveSpared(aside);
-    } else {
-      // Does not copy the rows, because there may be no space for that.
-      this.#remove(ranges, this.#tree, 'AND path NOT IN (SELECT path FROM spared)');
-    }
+    withPlainTable(db, this.#tree, () => {
+      if (this.#countRows(this.#tree) < 2 * removedRows) {
+        // More than half of the rows are removed, so it is cheaper to move those that stay.
+        db.exec(`ALTER TABLE ${this.#tree} RENAME TO ${aside}`);
+        createTreeTable(db, this.#tree);
+        this.#move(gapsBetween(ranges), aside, this.#tree);
+        this.#moveSpared(aside);
+        if (!keepsRemovedRows) dropAside(db, aside);
+      } else if (keepsRemovedRows) {
+        createTreeTable(db, this.#tree, aside);
+        this.#move(ranges, this.#tree, aside);
+        this.#moveSpared(aside);
+      } else {
+        // Does not copy the rows, because there may be no space for that.
+        const rows = `${this.#tree} WHERE path >= ? AND path < ? AND path NOT IN (SELECT path FROM spared)`;
+        for (const { from, to } of ranges) {
+          subtractChecksums(db, rows, from, to);
+          db.prepare(`DELETE FROM ${rows}`).run(from, to);
+        }
+      }
+    });
     db.exec('DROP TABLE spared');
-    if (!keepsRemovedRows) db.exec(`DROP TABLE IF EXISTS ${aside}`);
     return removedLeaves;
   }
 
@@ -133,15 +141,18 @@ export class LargeEdits {
       // CROSS JOIN makes SQLite scan the first table, which is the smaller one.
       unchanged: new Set(select(`${from} AS a CROSS JOIN ${to} AS b USING (path) WHERE a.value = b.value`)),
     };
-    this.#db.exec(
-      `INSERT OR ${isTreeSmaller ? 'IGNORE' : 'REPLACE'} INTO ${to} SELECT * FROM ${from}; DROP TABLE ${from}`,
-    );
-    if (isTreeSmaller) this.#db.exec(`ALTER TABLE ${aside} RENAME TO ${this.#tree}`);
+    withPlainTable(this.#db, this.#tree, () => {
+      subtractChecksums(this.#db, `${this.#tree} WHERE path IN (SELECT path FROM ${aside})`);
+      this.#db.exec(
+        `INSERT OR ${isTreeSmaller ? 'IGNORE' : 'REPLACE'} INTO ${to} SELECT * FROM ${from}; DROP TABLE ${from}`,
+      );
+      if (isTreeSmaller) this.#db.exec(`ALTER TABLE ${aside} RENAME TO ${this.#tree}`);
+    });
     return returned;
   }
 
   #leavesIn(ranges: readonly Range[], except: ReadonlySet<string>): readonly string[] | null {
-    const rows = `SELECT path FROM ${this.#tree} WHERE path >= ? AND path < ? AND hidden = 0`;
+    const rows = `SELECT path FROM main.${this.#tree} WHERE path >= ? AND path < ? AND hidden = 0`;
     const statement = this.#db.prepare<[string, string], string>(rows).pluck();
     const found: string[] = [];
     for (const { from, to } of ranges) {
@@ -159,20 +170,15 @@ export class LargeEdits {
   }
 
   #countRows(table: string): number {
-    return this.#db.prepare<[], number>(`SELECT count(*) FROM ${table}`).pluck().get() ?? 0;
+    return this.#db.prepare<[], number>(`SELECT count(*) FROM main.${table}`).pluck().get() ?? 0;
   }
 
   #move(ranges: readonly Range[], from: string, to: string): void {
-    const rows = `INSERT INTO ${to} SELECT * FROM ${from} WHERE path >= ? AND path < ?`;
-    const insert = this.#db.prepare<[string, string]>(rows);
-    for (const range of ranges) insert.run(range.from, range.to);
-    this.#remove(ranges, from);
-  }
-
-  #remove(ranges: readonly Range[], table: string, condition = ''): void {
-    const rows = `DELETE FROM ${table} WHERE path >= ? AND path < ? ${condition}`;
-    const remove = this.#db.prepare<[string, string]>(rows);
-    for (const { from, to } of ranges) remove.run(from, to);
+    const rows = `FROM ${from} WHERE path >= ? AND path < ?`;
+    for (const sql of [`INSERT INTO ${to} SELECT * ${rows}`, `DELETE ${rows}`]) {
+      const statement = this.#db.prepare<[string, string]>(sql);
+      for (const range of ranges) statement.run(range.from, range.to);
+    }
   }
 
   #moveSpared(aside: string): void {

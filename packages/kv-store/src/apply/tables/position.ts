@@ -117,14 +117,14 @@ export const READ_POSITION = `SELECT applied_term, applied_leader, applied_index
 export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_index, version, digest,
   membership_term, membership_leader, membership_index, membership, 1, 0, 0, 0 FROM state`;
 
-export const SAVE_POSITION = `UPDATE state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
+export const SAVE_POSITION = `UPDATE main.state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
   digest = ?, membership_term = ?, membership_leader = ?, membership_index = ?, membership = ?,
   feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
 
 /**
  * Saves a position without its membership, if that is unchanged. With many learners, the membership is most of the row.
  */
-export const SAVE_PROGRESS = `UPDATE state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
+export const SAVE_PROGRESS = `UPDATE main.state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
   digest = ?, feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
 
 export function encodeProgress(position: Position): (number | Buffer)[] {

@@ -136,16 +136,18 @@ function prepareStatements(db: Database.Database) {
   return {
     last: db.prepare<[], number>('SELECT number FROM requests ORDER BY number DESC LIMIT 1').pluck(),
     bytes: db
-      .prepare<[before: number], number>(`SELECT coalesce(sum(${bytes}), 0) FROM requests WHERE number < ?`)
+      .prepare<[before: number], number>(
+        `SELECT coalesce(sum(${bytes}), 0) FROM main.requests WHERE number < ?`,
+      )
       .pluck(),
     find: db.prepare<[key: string], RequestRow>(
       'SELECT number, digest, version, time FROM requests WHERE key = ?',
     ),
     remove: db
-      .prepare<[key: string], number>(`DELETE FROM requests WHERE key = ? RETURNING ${bytes}`)
+      .prepare<[key: string], number>(`DELETE FROM main.requests WHERE key = ? RETURNING ${bytes}`)
       .pluck(),
     add: db.prepare<[number: number, key: string, digest: Buffer, version: number, time: number]>(
-      'INSERT INTO requests (number, key, digest, version, time) VALUES (?, ?, ?, ?, ?)',
+      'INSERT INTO main.requests (number, key, digest, version, time) VALUES (?, ?, ?, ?, ?)',
     ),
     firstSince: db
       .prepare<[time: number], number>('SELECT number FROM requests WHERE time >= ? ORDER BY number LIMIT 1')
@@ -154,8 +156,8 @@ function prepareStatements(db: Database.Database) {
       'SELECT 1 FROM requests WHERE number > ? AND time < ? LIMIT 1',
     ),
     forget: db.prepare<[versions: string]>(
-      "UPDATE requests SET digest = x'' WHERE version IN (SELECT value FROM json_each(?))",
+      "UPDATE main.requests SET digest = x'' WHERE version IN (SELECT value FROM json_each(?))",
     ),
-    removeBefore: db.prepare<[number: number]>('DELETE FROM requests WHERE number < ?'),
+    removeBefore: db.prepare<[number: number]>('DELETE FROM main.requests WHERE number < ?'),
   };
 }

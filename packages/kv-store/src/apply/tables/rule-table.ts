@@ -18,9 +18,9 @@ export class RuleTable {
 
   constructor(db: Database.Database) {
     this.#get = db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck();
-    this.#set = db.prepare('INSERT OR REPLACE INTO rules (host, rules, version) VALUES (?, ?, ?)');
-    this.#remove = db.prepare('DELETE FROM rules WHERE host = ?');
-    this.#touchAll = db.prepare('UPDATE rules SET version = ?');
+    this.#set = db.prepare('INSERT OR REPLACE INTO main.rules (host, rules, version) VALUES (?, ?, ?)');
+    this.#remove = db.prepare('DELETE FROM main.rules WHERE host = ?');
+    this.#touchAll = db.prepare('UPDATE main.rules SET version = ?');
   }
 
   /** Applies commands in order, as one change. Returns the clients whose rules changed; null if there are none. */

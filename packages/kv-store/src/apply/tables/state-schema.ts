@@ -3,6 +3,7 @@ import { HOSTS_LEVEL, UNDO_LEVEL } from '../../commands/feature-level.ts';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { ConnectionOptions, FileFormat } from '../../files/database.ts';
 import { REBUILD_ADVICE } from '../../files/store-error.ts';
+import { addChecksumColumns, CHECKSUM_COLUMN, hasChecksums } from '../checksums/checksum-columns.ts';
 
 // A table that can have large values needs row ids: see table-layout.ts. Row ids differ between nodes, so never read
 // one, and never depend on the order of a table scan. table-layout.test.ts compares the plans, results and rows of both
@@ -95,6 +96,12 @@ const REGISTRY_TABLE = `
   ) STRICT;
 `;
 
+/** Creates an empty table with the same columns as the state's other trees. */
+export function createTreeTable(db: Database.Database, tree: TreeName, name: string = tree): void {
+  db.exec(treeTable(tree, name));
+  if (hasChecksums(db)) db.exec(`ALTER TABLE main.${name} ${CHECKSUM_COLUMN}`);
+}
+
 /**
  * The replicated state. All nodes that have applied the same entries have the same rows. Files of release 0.1.0 do not
  * have the tables in `additions`. Here `version` is the number
@@ -160,6 +167,9 @@ export const STATE_FORMAT: FileFormat = {
     const tree = ASIDE_TABLE.exec(name)?.[1];
     return tree && treeTable(tree as TreeName, name);
   },
+  addColumns(model, db, schema) {
+    if (hasChecksums(db, schema)) addChecksumColumns(model);
+  },
 };
 
 /**
@@ -178,6 +188,9 @@ const WRITER_CACHE_KIB = 256 * 1024;
 /** The page cache of a reader. Each write empties the caches of all readers, so a larger one would hardly help. */
 const READER_CACHE_KIB = 32 * 1024;
 
+/** SQLite keeps a journal for each statement that runs a trigger. That must not need a temporary directory. */
+const JOURNALS_IN_MEMORY = 'temp_store = MEMORY';
+
 export const STATE_CONNECTION: ConnectionOptions = {
   // Only an operator's sqlite3 shell can have a lock: the lock on log.db keeps other nodes out. See write-lock.ts.
   busyTimeoutMs: 1000,
@@ -188,6 +201,7 @@ export const STATE_CONNECTION: ConnectionOptions = {
     'wal_autocheckpoint = 0',
     'journal_size_limit = 67108864',
     `cache_size = -${WRITER_CACHE_KIB}`,
+    JOURNALS_IN_MEMORY,
   ],
 };
 
@@ -197,7 +211,12 @@ export const STATE_CONNECTION: ConnectionOptions = {
  */
 export const STATE_WORKER_CONNECTION: ConnectionOptions = {
   busyTimeoutMs: 5000,
-  pragmas: ['synchronous = NORMAL', 'wal_autocheckpoint = 0', `cache_size = -${READER_CACHE_KIB}`],
+  pragmas: [
+    'synchronous = NORMAL',
+    'wal_autocheckpoint = 0',
+    `cache_size = -${READER_CACHE_KIB}`,
+    JOURNALS_IN_MEMORY,
+  ],
 };
 
 /**
@@ -206,7 +225,7 @@ export const STATE_WORKER_CONNECTION: ConnectionOptions = {
  */
 export const STATE_READER_CONNECTION: ConnectionOptions = {
   busyTimeoutMs: 5000,
-  pragmas: ['query_only = ON', `cache_size = -${READER_CACHE_KIB}`],
+  pragmas: [`cache_size = -${READER_CACHE_KIB}`],
 };
 
 /** Turns a snapshot into a state. Returns whether the file was a snapshot. */

@@ -40,7 +40,7 @@ export class Tree {
     this.#limits = limits;
     this.#statements = prepareStatements(db, table);
     this.#large = new LargeEdits(db, table, limits);
-    const insert = `INSERT OR FAIL INTO ${table} (path, hidden, value, version)`;
+    const insert = `INSERT OR FAIL INTO main.${table} (path, hidden, value, version)`;
     this.#added = new RowInserter(db, insert);
     const update = 'ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version';
     this.#set = new RowInserter(db, insert, update);
@@ -364,7 +364,7 @@ function prepareStatements(db: Database.Database, table: TreeName) {
     rowsBetween: db.prepare<[from: string, to: string], { readonly path: string; readonly hidden: 0 | 1 }>(
       `SELECT path, hidden FROM ${table} WHERE path >= ? AND path < ?`,
     ),
-    touchAll: db.prepare<[version: number]>(`UPDATE ${table} SET version = ?`),
+    touchAll: db.prepare<[version: number]>(`UPDATE main.${table} SET version = ?`),
     anyBetween: db.prepare<[from: string, to: string], unknown>(
       `SELECT 1 FROM ${table} WHERE path >= ? AND path < ? LIMIT 1`,
     ),
@@ -375,11 +375,11 @@ function prepareStatements(db: Database.Database, table: TreeName) {
       )
       .pluck(),
     setHidden: db.prepare<[hidden: number, version: number, path: string]>(
-      `UPDATE ${table} SET hidden = ?, version = ? WHERE path = ?`,
+      `UPDATE main.${table} SET hidden = ?, version = ? WHERE path = ?`,
     ),
-    remove: db.prepare<[path: string]>(`DELETE FROM ${table} WHERE path = ?`),
+    remove: db.prepare<[path: string]>(`DELETE FROM main.${table} WHERE path = ?`),
     removeBetween: db.prepare<[from: string, to: string]>(
-      `DELETE FROM ${table} WHERE path >= ? AND path < ?`,
+      `DELETE FROM main.${table} WHERE path >= ? AND path < ?`,
     ),
   };
 }

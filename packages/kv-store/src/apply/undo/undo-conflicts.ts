@@ -14,6 +14,7 @@ import {
 import { type Grant, type HostConflict, targetsOf } from '../../commands/registry.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { withPlainTable } from '../checksums/row-checksums.ts';
 import { asideTables } from '../history/aside-tables.ts';
 import type { Position } from '../tables/position.ts';
 import { decodeRules } from '../tables/rule-table.ts';
@@ -52,6 +53,14 @@ export class UndoConflicts {
 
   /** Returns the first reason to refuse that the command does not override, or else the areas to restore. */
   check(
+    undo: UndoCommand,
+    before: Pick<Position, 'versionFloor' | 'featureLevel'>,
+    write: Pick<WriteCommand, 'isByAdmin'>,
+  ): HostConflict | Obstacle | UndoAreas {
+    return withPlainTable(this.#db, 'kept', () => this.#check(undo, before, write));
+  }
+
+  #check(
     undo: UndoCommand,
     { versionFloor, featureLevel }: Pick<Position, 'versionFloor' | 'featureLevel'>,
     write: Pick<WriteCommand, 'isByAdmin'>,

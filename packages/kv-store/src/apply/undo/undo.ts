@@ -23,12 +23,16 @@ export class Undo {
    * values are not known anymore.
    */
   withOldValues<T>(version: Version, act: () => T): T | null {
-    const { expired, changes, add, removeAll } = this.#statements;
+    const { expired, verify, changes, add, removeAll } = this.#statements;
     // The result is 1 if the values are expired or erased, 0 if `kept` has them, and undefined if only the history can
     // have them.
     const isExpired = expired.get(version);
     if (isExpired === 1) return null;
-    if (isExpired === 0) return act();
+    if (isExpired === 0) {
+      // Some statements of an undo read `main.kept`, which does not verify the checksums.
+      verify.get(version);
+      return act();
+    }
     const text = changes.get(version) ?? null;
     const values = text === null ? null : decodeValues(text);
     if (values === null || !areUndoable(values)) return null;
@@ -75,13 +79,14 @@ function prepareStatements(db: Database.Database) {
     expired: db
       .prepare<[version: number], 0 | 1>(`SELECT NOT ${IS_UNDOABLE} FROM undo WHERE version = ?`)
       .pluck(),
+    verify: db.prepare<[version: number]>('SELECT count(*) FROM kept WHERE version = ?'),
     changes: db
       .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
       .pluck(),
     add: db.prepare<[version: number, kind: string, name: string, removed: number, before: string | null]>(
-      'INSERT INTO kept (version, kind, name, removed, before) VALUES (?, ?, ?, ?, ?)',
+      'INSERT INTO main.kept (version, kind, name, removed, before) VALUES (?, ?, ?, ?, ?)',
     ),
-    removeAll: db.prepare<[version: number]>('DELETE FROM kept WHERE version = ?'),
+    removeAll: db.prepare<[version: number]>('DELETE FROM main.kept WHERE version = ?'),
     valuesAfter: db
       .prepare<[version: number, kind: string, after: string], [name: string, before: string | null]>(
         `SELECT name, before FROM kept WHERE version = ? AND kind = ? AND name > ? ORDER BY name`,

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type Command, type Operations, writeOf } from '../../../src/commands/command.ts';
+import { ROW_CHECKSUMS_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { Leaf } from '../../../src/commands/state-content.ts';
 import { version } from '../../../src/commands/version.ts';
 import { restoreBackup } from '../../../src/restore.ts';
@@ -41,13 +42,13 @@ const branch = (path: string, count: number, value = 'x') =>
     leaves: Array.from({ length: count }, (_, i): Leaf => [`${path}/${i}`, value]),
   });
 
-function open(layout: 'old' | 'new') {
+function open(layout: 'old' | 'new', level = LEVEL) {
   const file = join(temporaryDirectory(), 'state.db');
   StateMachine.open(file).close();
   if (layout === 'old') giveOldLayout(file);
   const state = StateMachine.open(file, TIGHT);
   onTestFinished(() => state.close());
-  applyCommands(state, LEVEL);
+  applyCommands(state, level);
   return { file, state };
 }
 
@@ -84,7 +85,7 @@ test('no page that a search compares keys in has a large value, also after large
 });
 
 /** The plan of each statement that writes, undos, an erase and readers prepare. */
-function plansOf(layout: 'old' | 'new'): Map<string, string> {
+function plansOf(layout: 'old' | 'new', level = LEVEL): Map<string, string> {
   const plans = new Map<string, string>();
   const statements = new Set<string>();
   const { prepare, exec } = Database.prototype;
@@ -95,7 +96,7 @@ function plansOf(layout: 'old' | 'new'): Map<string, string> {
     const details = steps.map(({ detail }) => (isView ? detail.replace(/^SCAN kept$/, 'SCAN view') : detail));
     plans.set(isView ? `${sql} -- view` : sql, details.join('\n'));
   };
-  const { file, state } = open(layout);
+  const { file, state } = open(layout, level);
   state.close();
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(Database.prototype, 'prepare').mockImplementation(function (this: Database.Database, sql) {
@@ -140,10 +141,25 @@ test('each statement finds its rows by the same key and in the same order in bot
   // A condition on the view that no row of an aside table of the data can meet.
   const skipsAside = /(kind = '(mapping|rules)'|removed = 0).* -- view$/s;
   expect(scans.map(([sql]) => sql).filter((sql) => !skipsAside.test(sql))).toEqual([
-    'UPDATE data SET version = ?',
-    'UPDATE rules SET version = ?',
+    'UPDATE main.data SET version = ?',
+    'UPDATE main.rules SET version = ?',
+    // It runs before the view is created.
+    'SELECT count(*) FROM kept WHERE version = ? -- view',
   ]);
   expect(plans.get('SELECT 1 FROM data WHERE path >= ? AND path < ? LIMIT 1')).toContain('COVERING INDEX');
+});
+
+test('each statement finds its rows in the same way when it verifies their checksums', () => {
+  const plansAt = (level: number) =>
+    new Map(
+      [...plansOf('new', { type: 'setFeatureLevel', level })].map(([sql, plan]) => [
+        sql,
+        // A view hides the alias of its table.
+        plan.replaceAll(/COVERING |(?<=SEARCH|SCAN|SUBQUERY) \S+/g, ''),
+      ]),
+    );
+  const plain = plansAt(ROW_CHECKSUMS_LEVEL - 1);
+  expect(Object.fromEntries(plansAt(ROW_CHECKSUMS_LEVEL))).toMatchObject(Object.fromEntries(plain));
 });
 
 test('both layouts, and a state that is converted on the way, give the same results and rows', () => {

@@ -1,3 +1,4 @@
+import { StoreError } from '@metad/kv-store';
 import type { ProblemDetails, Remedy } from '../../client/problem-details.ts';
 
 /**
@@ -24,6 +25,8 @@ export const STATUS_OF = {
   /** Never sent: the client has disconnected. It is for metrics only. */
   clientGone: 499,
   internal: 500,
+  /** The request has read a damaged part of this node's state. */
+  damaged: 503,
   noLeader: 503,
   /** This node does not have the complete state, so it would return 404 for data that exists. */
   notServing: 503,
@@ -68,6 +71,16 @@ export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The connec
 
 /** For a bug or a fault. The details go to the log, not to the client. */
 export const INTERNAL_ERROR: Problem = { reason: 'internal', message: 'Internal error' };
+
+const DAMAGED: Problem = {
+  reason: 'damaged',
+  message: "this node's copy of the data is damaged; send the request to another node",
+};
+
+/** The problem for an exception in a request that is safe to repeat. A 503 sends the client to another node. */
+export function problemOfError(error: unknown): Problem {
+  return error instanceof StoreError && error.code === 'damaged' ? DAMAGED : INTERNAL_ERROR;
+}
 
 const RETRY_AFTER_SECONDS = 1;
 /** `Retry-After` for a full disk. It is longer, because an operator must first free space. */

@@ -14,10 +14,10 @@ import {
 import type { Form } from '../http/negotiate.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
 import {
-  INTERNAL_ERROR,
   NOT_FOUND,
   notReached,
   type Problem,
+  problemOfError,
   REASSIGNED,
   STATUS_OF,
 } from '../http/problem.ts';
@@ -261,10 +261,10 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     } else this.#send(answer);
   }
 
-  /** Logs an unexpected error, and sends 500. */
+  /** Logs an unexpected error, and sends 500, or 503 if the state is damaged. */
   fail(error: unknown): void {
     this.#exchange.fail(error);
-    this.#send(FAILURE);
+    this.#send(errorAnswer(problemOfError(error), null));
   }
 
   /** Sends the events of `stream` until it ends. */
@@ -398,7 +398,6 @@ function isDenial({ status }: Answer): boolean {
 }
 
 /** The response to a request that hit a bug or a fault. */
-const FAILURE = errorAnswer(INTERNAL_ERROR, null);
 
 // Route names for metrics. They are constants because a concatenated string is hashed again at each map lookup.
 const SELF_ROUTES = { read: '/self/*', wait: waitRoute('/self/*') };

@@ -1,6 +1,6 @@
 import { OpenAPIHono } from '@hono/zod-openapi';
 import { HTTPException } from 'hono/http-exception';
-import { INTERNAL_ERROR, NOT_FOUND } from '../http/problem.ts';
+import { INTERNAL_ERROR, NOT_FOUND, problemOfError } from '../http/problem.ts';
 import { splitTarget } from '../http/target.ts';
 import type { PortApp, PortEnv, PortOptions } from '../routing/context.ts';
 import { Endpoints } from '../routing/endpoints.ts';
@@ -39,7 +39,8 @@ export function createPortApp(options: PortOptions): PortApp {
     // If `observe` itself has failed, `nodeListener` reports the error.
     if (c.get('exchange') === undefined) throw error;
     c.get('exchange').fail(error);
-    return respond(c, INTERNAL_ERROR);
+    // A 503 says that the request had no effect, which is not certain for a write.
+    return respond(c, ['GET', 'HEAD'].includes(c.req.method) ? problemOfError(error) : INTERNAL_ERROR);
   });
   openApiRoute(app, options);
   return app;

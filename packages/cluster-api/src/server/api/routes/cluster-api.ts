@@ -134,8 +134,9 @@ export class ClusterApi {
       onAudit: auditLog(logger),
       onError: (err, requestId) => {
         if (err instanceof StoreError && !isFull(err)) {
-          if (!dataChecks.survives(err, 'other')) onFault(err);
-          return;
+          if (dataChecks.survives(err, 'other')) return;
+          // A node that no other voter can repair keeps serving its intact rows.
+          if (err.code !== 'damaged') return onFault(err);
         }
         logger.error({ err, requestId }, 'a request on the cluster port failed');
         dataChecks.comparisons.noteDoubt();

@@ -288,6 +288,9 @@ export class HttpThreadHandle {
       case 'suspect':
         this.#takeSuspect(message);
         return;
+      case 'readDamage':
+        this.#takeReadDamage(message);
+        return;
       case 'requestFailed':
         this.#service.onFailedRequest();
         return;
@@ -303,6 +306,12 @@ export class HttpThreadHandle {
     const error = new StoreError(isCorrupt ? 'damaged' : 'io', message, { damagedFile: file });
     if (this.#pendingServe !== null) this.#pendingServe.failed(error);
     else if (!this.#service.survives(error, file)) this.#fail(error);
+  }
+
+  /** A node that no other voter can repair keeps serving its intact rows. Its next consistency check reports the damage. */
+  #takeReadDamage({ file, message }: Extract<ToConsensus, { type: 'readDamage' }>): void {
+    const error = new StoreError('damaged', message, { damagedFile: file });
+    if (!this.#service.survives(error, file)) this.#service.onFailedRequest();
   }
 
   async #sendMetrics(id: number): Promise<void> {

@@ -251,10 +251,11 @@ function serveNode(
     openFile = batch.stateFile ?? openFile;
   });
   const onError = (err: unknown, requestId?: string): void => {
-    if (err instanceof StoreError && !isFull(err)) report(err);
+    const file = requestId && err instanceof StoreError && err.code === 'damaged' && err.damagedFile;
+    if (!file && err instanceof StoreError && !isFull(err)) report(err);
     else {
       logger.error({ err, requestId }, 'a request failed');
-      post({ type: 'requestFailed' });
+      post(file ? { type: 'readDamage', file, message: reasonOf(err) } : { type: 'requestFailed' });
     }
   };
   const signer = startSigner(replica, { config, logger, onError });

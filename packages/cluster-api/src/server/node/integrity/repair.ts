@@ -132,7 +132,7 @@ export class Repair {
     // stored value.
     const reason =
       error instanceof StoreError
-        ? 'SQLite reports its state database as corrupt'
+        ? 'its state database is corrupt'
         : 'it could not apply a log entry to its state database';
     // The damage is not marked as `lasting`, because if a bug is the cause, the next release can continue with this
     // state.

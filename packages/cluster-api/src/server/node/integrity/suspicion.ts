@@ -26,8 +26,8 @@ export interface SuspicionOptions {
 }
 
 /**
- * Determines whether damaged rows have caused an unexpected error. The code trusts the rows, so a flipped bit can make
- * nearly any component throw. If the process exited immediately, it would read the same row after each restart, and
+ * Determines whether damaged rows have caused an unexpected error. Nearly any component throws if it reads a damaged
+ * row. If the process exited immediately, it would read the same row after each restart, and
  * never run long enough for a consistency check. It therefore exits only when a check has confirmed the rows, or after
  * `PATIENCE_MS` without a verdict.
  */

@@ -5,7 +5,7 @@ import { readNodeId } from './record-codec.ts';
 /** The result of a consistency check on one node. */
 export interface RowReport {
   readonly index: LogIndex;
-  /** SHA-256 in hex. `corrupt`: SQLite's own checks have failed. `absent`: the node takes no part this time. */
+  /** SHA-256 in hex. `corrupt`: SQLite's checks or the checksums have failed. `absent`: the node takes no part this time. */
   readonly hash: string;
   /** The node whose unconfirmed snapshot these rows come from. */
   readonly copyOf: NodeId | null;

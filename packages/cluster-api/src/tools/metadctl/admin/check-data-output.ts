@@ -65,7 +65,7 @@ export function tableOf(checked: Checked): string {
 function noteOn(node: Compared, { isFromVoter }: Checked): string {
   const { verdict, hash, damage, role, isVoter, isConnected, unconfirmed_copy_of: source } = node;
   if (verdict !== 'absent') {
-    if (hash === null) return 'SQLite reports its state database as corrupt';
+    if (hash === null) return 'its state database is corrupt';
     return source === null || verdict === 'agrees'
       ? ''
       : `its data was copied from node ${source}, and is not confirmed yet`;
@@ -141,7 +141,7 @@ export function wasRepairedBetween(earlier: Checked, later: Checked, member: num
 function describeAgreement(result: Comparison['result'], agreeing: readonly Compared[], all: number): string {
   if (result === 'incomplete') return 'too few voters can confirm the data';
   if (result === 'alone')
-    return `${listNodes(agreeing)} has no other node to compare its data with. It passes SQLite's own checks, which cannot detect an altered value`;
+    return `${listNodes(agreeing)} has no other node to compare its data with. Its database passes SQLite's checks and matches its checksums`;
   if (agreeing.length === all) return `all ${all} nodes have the same data`;
   return `${listNodes(agreeing)} ${agreeing.length === 1 ? 'has the confirmed data' : 'have the same data'}`;
 }

@@ -100,7 +100,7 @@ function backupCommand(options: ProgramOptions): Command {
     .addOption(identityOption())
     .option(
       '--salvage',
-      'With --from-state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up',
+      'With --from-state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up. Damaged rows are listed, and copied as they are',
     )
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(
@@ -173,7 +173,7 @@ async function backUpTo(
       );
     const saving = { file: destination, replaces: force, encrypt, signal, output, print };
     if (flags.from_state !== undefined)
-      return backUp(stateFileSource(flags.from_state, flags.salvage), { ...saving, local: true });
+      return backUp(stateFileSource(flags.from_state, warn, flags.salvage), { ...saving, local: true });
     if (flags.from_data_dir !== undefined)
       return backUp(dataDirectorySource(flags.from_data_dir, warn), { ...saving, local: true });
     if (flags.from_survivors !== undefined)
@@ -362,7 +362,7 @@ The command fails when data is damaged, or when backups differ. A backup may be
 gzipped or encrypted. Pass - to read one from standard input.
 
 For a single backup or data directory, the command verifies checksums and runs SQLite's integrity checks.
-These checks cannot detect a value that was already wrong on the node.
+These checks cannot detect a value that was wrong before it got its checksum.
 If you pass several backups, the first is compared with each of the others, and up to 100 differences are
 listed, without values. You can also compare a backup with the damaged-state.db that a repair leaves.
 `;

@@ -10,15 +10,30 @@ import type { BackupSource } from './take-backup.ts';
 /**
  * Creates backups from a state file instead of a node. This lets the operator recover a state that a repair has
  * replaced, if the majority was wrong. The id of the cluster is not in that file. With `salvages`, it reads only the
- * tables.
+ * tables, and warns about their damaged rows.
  */
-export function stateFileSource(stateFile: string, salvages = false): BackupSource {
+export function stateFileSource(
+  stateFile: string,
+  warn: (message: string) => void,
+  salvages = false,
+): BackupSource {
   if (!statSync(stateFile, { throwIfNoEntry: false })?.isFile())
     throw new CommandError(`--from-state: ${stateFile} is not a file`, EXIT.usage);
   return {
     withBackup: (read) =>
       withTemporaryCopy({ name: stateFile }, (to) => {
-        buildSnapshot({ stateFile, to, cluster: null, salvages });
+        buildSnapshot({
+          stateFile,
+          to,
+          cluster: null,
+          salvages,
+          onFault: ({ reason, key }) =>
+            warn(
+              key
+                ? `the backup may have a wrong value at ${JSON.stringify(key.join(' '))}: ${reason}`
+                : `${stateFile} is damaged: ${reason}`,
+            ),
+        });
         return read(createReadStream(to));
       }),
   };

@@ -124,7 +124,7 @@ function isStateFile(file: string): boolean {
 function checkStateFile(file: string, name: string, print: Print, failures: string[]) {
   const result = hashState(file);
   if (result.type === 'damaged') failures.push(`${name} is damaged: ${result.reason}`);
-  else print(`${name} is a state file, which has no checksum. SQLite's checks passed.`);
+  else print(`${name} is a state file. No damage was found in its pages and rows.`);
   return { type: 'state_file', cluster: null };
 }
 
@@ -149,7 +149,7 @@ function verifyDirectory(path: string, print: Print) {
     ]),
   );
   print(
-    "Only SQLite's own checks and the checksum tests of the log and the snapshot were run. They cannot detect an incorrect value; " +
+    "SQLite's checks passed, and all checksums match. They cannot detect a value that was wrong before it got its checksum; " +
       'metadctl check data compares the running nodes.',
   );
   return {

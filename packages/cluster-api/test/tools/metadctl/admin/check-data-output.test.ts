@@ -103,6 +103,6 @@ test('a repair between two comparisons is noticed, and an earlier one is not', (
 
 test('a row says that a node is corrupt, or that a learner has no hash of another one', () => {
   const table = tableOf({ ...checked('outvoted', 'aa!a-'), isFromVoter: false });
-  expect(table).toMatch(/^3 +follower +outvoted +- +SQLite reports its state database as corrupt$/m);
+  expect(table).toMatch(/^3 +follower +outvoted +- +its state database is corrupt$/m);
   expect(table).toMatch(/^5 +learner +absent +- +learners report their hashes only to voters/m);
 });

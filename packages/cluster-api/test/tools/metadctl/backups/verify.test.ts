@@ -6,6 +6,7 @@ import { encodeCommand, Store, writeOf } from '@metad/kv-store';
 import { buildSnapshot } from '@metad/kv-store/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { acceptEdits } from '../../../../../kv-store/test/support/checksums.ts';
 import { verify } from '../../../../src/tools/metadctl/backups/verify.ts';
 
 // Compares backups of nodes that have applied the same log. A row that was changed outside of the log must be found.
@@ -41,6 +42,7 @@ function backup(name: string, writes: number, sql = '', confirmedBy: number[] = 
   const db = new Database(state);
   db.exec(sql);
   db.close();
+  acceptEdits(state);
   const file = join(dir, name);
   buildSnapshot({ stateFile: state, to: file, cluster: 'one', confirmedBy });
   return file;
@@ -76,7 +78,7 @@ test('one backup says who has confirmed it', async () => {
 test('a directory says that no value was compared', async () => {
   backup('one', 0);
   expect(await lines(join(dir, 'one-data'))).toMatch(
-    /Only SQLite's own checks .* cannot detect an incorrect value/,
+    /all checksums match\. They cannot detect a value that was wrong before/,
   );
 });
 
@@ -92,9 +94,11 @@ async function failure(...files: readonly string[]): Promise<string[]> {
 const EDIT = "UPDATE data SET value = 'edited' WHERE path = '/a/2';";
 
 test('a value, a boot file and a credential that differ are named, without values', async () => {
-  const rows = (value: string) => `INSERT INTO registry VALUES ('file', 'web/user-data', 1, 1, '${value}');
-    INSERT INTO settings VALUES ('credential/token/${'ab'.repeat(32)}', '${value}');`;
-  const more = "INSERT INTO data VALUES ('/line' || char(10), 0, 'x', 1)";
+  const rows = (
+    value: string,
+  ) => `INSERT INTO registry VALUES ('file', 'web/user-data', 1, 1, '${value}', NULL);
+    INSERT INTO settings VALUES ('credential/token/${'ab'.repeat(32)}', '${value}', NULL);`;
+  const more = "INSERT INTO data VALUES ('/line' || char(10), 0, 'x', 1, NULL)";
   const files = [backup('one', 3, rows('right')), backup('two', 3, rows('right'))];
   expect(await failure(...files, backup('three', 3, rows('wrong') + EDIT + more))).toEqual([
     'one and three differ in their content, although both are at version 3: 4 differences',
@@ -129,7 +133,7 @@ test('a backup of a state file cannot be taken again, so the advice is to check 
     'last is at version 3, and whole.backup at version 4; no difference points to damage',
     '  data /a/4: only in whole.backup (written in between)',
   ]);
-  expect(await failure(last, salvage('unsure', "INSERT INTO settings VALUES ('one', '')"))).toEqual([
+  expect(await failure(last, salvage('unsure', "INSERT INTO settings VALUES ('one', '', NULL)"))).toEqual([
     expect.stringMatching(
       /; no difference points to damage, but check the differences marked "perhaps written in between"$/,
     ),

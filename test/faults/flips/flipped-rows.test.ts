@@ -1,0 +1,282 @@
+import { copyFileSync, cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { StateDatabase, StateMachine, StoreError } from '@metad/kv-store';
+import { hashState, type StateView } from '@metad/kv-store/internal';
+import { Random } from '@metad/raft-core/simulation';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { isLong, SEED } from '../../effort.ts';
+import { type Cluster, useCluster } from '../../harness/cluster.ts';
+import { compareThrough } from '../../harness/comparison.ts';
+import { compareAll, damage, repaired, replaceBytes, stateFileOf, verdictsOf } from '../../harness/disks.ts';
+import { json, type Reply } from '../../harness/http.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { Database } from '../../harness/sqlite.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { untilHighestLevel } from '../feature-level.ts';
+import { inFile, inTree } from './damage.ts';
+import { forgetRepair } from './flip-rounds.ts';
+
+// A flipped bit may make a read fail, or hide a row from its lookup, but must never give a wrong value.
+
+/** No scheduled consistency check finds the damage before the reads do. */
+const FLAGS = ['--drain_time', '0', '--compare_interval', '0'];
+const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
+const GUESTS = Array.from({ length: 30 }, (_, i) => `10.1.0.${i + 1}`);
+const [GUEST = ''] = GUESTS;
+const random = new Random(SEED);
+
+async function formWithHosts(cluster: Cluster, size: number, ...flags: string[]): Promise<void> {
+  await cluster.form(size, ...FLAGS, ...flags);
+  const client = cluster.client();
+  await client.data.merge('/site', { dns: RIGHT, ntp: '10.0.0.90' });
+  for (const [i, address] of GUESTS.entries())
+    await client.hosts.put(`web-${i}`, {
+      addresses: [address],
+      data: Object.fromEntries(Array.from({ length: 12 }, (_, key) => [`key-${key}`, `Größe ${i}.${key}`])),
+      mapping: { node: `/nodes/web-${i}`, site: '/site' },
+      cloudInit: { 'user-data': `#cloud-config\nhostname: web-${i}\n` },
+    });
+  await cluster.converged();
+}
+
+type Outcome = 'right' | 'refused' | 'absent' | 'wrong';
+
+/** Whether `part` is `whole` without some of its values. */
+function isPartOf(part: unknown, whole: unknown): boolean {
+  if (part === undefined || isDeepStrictEqual(part, whole)) return true;
+  if (typeof part !== 'object' || typeof whole !== 'object' || part === null || whole === null) return false;
+  return Object.entries(part).every(([key, value]) => isPartOf(value, Reflect.get(whole, key)));
+}
+
+function outcomeOf(found: unknown, expected: unknown): Outcome {
+  if (isDeepStrictEqual(found, expected)) return 'right';
+  return isPartOf(found, expected) ? 'absent' : 'wrong';
+}
+
+/** The responses of a node: their content, undefined for 404, and null if the client must go to another node. */
+function responsesOf(cluster: Cluster, id: number): Promise<unknown[]> {
+  const contentOf = (reply: Reply) => {
+    if (reply.status >= 500) return null;
+    if (reply.status === 404) return undefined;
+    return String(reply.headers['content-type']).includes('json') ? json(reply) : reply.text;
+  };
+  const requests = [
+    ...['data', 'mapping'].map((tree) => cluster.manage(id, 'GET', `/v1/${tree}`)),
+    ...GUESTS.flatMap((guest) =>
+      ['/self', '/latest/user-data'].map((path) => cluster.metadata(id, path, guest)),
+    ),
+  ];
+  return Promise.all(requests.map((request) => request.then(contentOf, () => null)));
+}
+
+/** Starts a damaged node, and returns the outcomes of its responses. */
+async function outcomesAfterStart(cluster: Cluster, id: number, expected: unknown[]): Promise<Outcome[]> {
+  cluster.launch(id, ...FLAGS);
+  const node = cluster.process(id);
+  const hasNoticed = () => node.exit || node.log.includes('serves nothing until it is repaired');
+  await waitUntil(
+    async () => hasNoticed() || (await cluster.manage(id, 'GET', '/ready')).status === 200,
+    `node ${id} to serve or to notice its damage`,
+  );
+  return (await responsesOf(cluster, id)).map((one, i) =>
+    one === null ? 'refused' : outcomeOf(one, expected[i]),
+  );
+}
+
+const TREES = ['data', 'mapping', 'registry', 'sqlite_autoindex_data_1', 'sqlite_autoindex_registry_1'];
+const ROUNDS = Array.from({ length: isLong ? 60 : 5 }, (_, round) => TREES[round % TREES.length] ?? '');
+
+describe(`a single node, seed ${SEED}`, () => {
+  const cluster = useCluster();
+  const run = (...words: string[]) => metadctl(...words, ...cluster.endpoints(1));
+  let [whole, expected]: [string, unknown[]] = ['', []];
+
+  beforeAll(async () => {
+    await formWithHosts(cluster, 1);
+    expected = await responsesOf(cluster, 1);
+    expect(expected.filter((one) => !one)).toEqual([]);
+    await cluster.stop(1);
+    whole = join(cluster.scratch('whole'), 'data');
+    cpSync(cluster.node(1).dataDir, whole, { recursive: true });
+  });
+
+  /** Stops the node, and returns its state file as it was before any damage. */
+  async function reset(): Promise<string> {
+    if (!cluster.process(1).exit) await cluster.kill9(1);
+    rmSync(cluster.node(1).dataDir, { recursive: true });
+    cpSync(whole, cluster.node(1).dataDir, { recursive: true });
+    return stateFileOf(cluster, 1);
+  }
+
+  test('no read of its state gives a wrong value after any flip, and a check finds each hidden row', async () => {
+    const source = await reset();
+    const file = join(cluster.scratch('flips'), 'state.db');
+    const state = StateDatabase.open(source);
+    const reads = state.read((view): ((view: StateView) => unknown)[] => [
+      (one) => one.version(),
+      (one) => Object.fromEntries(one.settings('')),
+      (one) =>
+        Object.fromEntries(one.history({ before: null, limit: 99 }).map((entry) => [entry.version, entry])),
+      ...(['data', 'mapping'] as const).flatMap((tree) => [
+        (one: StateView) => Object.fromEntries(one.leaves(tree, '/')),
+        ...view.leaves(tree, '/').map(
+          ([path]) =>
+            (one: StateView) =>
+              one.value(tree, path),
+        ),
+      ]),
+      ...GUESTS.flatMap((guest, i) => [
+        (one: StateView) => one.rules(guest),
+        (one: StateView) => one.registry().binding(guest),
+        (one: StateView) => one.registry().host(`web-${i}`),
+        (one: StateView) => one.registry().file(`web-${i}`, 'user-data')?.toString(),
+      ]),
+    ]);
+    const values = reads.map((read) => state.read(read));
+    state.close();
+    const unlessRefused = <T>(action: () => T): T | 'refused' => {
+      try {
+        return action();
+      } catch (error) {
+        if (error instanceof StoreError) return 'refused';
+        throw error;
+      }
+    };
+    const readAll = (): Outcome[] => {
+      // A node makes these checks when it starts.
+      StateMachine.open(file).close();
+      const flipped = StateDatabase.open(file);
+      try {
+        return reads.map((read, i) => unlessRefused(() => outcomeOf(flipped.read(read), values[i])));
+      } finally {
+        flipped.close();
+      }
+    };
+    const counts: Record<string, number> = {};
+    for (let round = 0; round < (isLong ? 5000 : 200); round += 1) {
+      copyFileSync(source, file);
+      let tree = '';
+      const flip = inFile((name) => {
+        tree = name;
+      })(file, random);
+      const outcomes = [unlessRefused(readAll)].flat();
+      expect(outcomes, `${tree}: ${flip}`).not.toContain('wrong');
+      if (outcomes.includes('absent')) expect(hashState(file).type, `${tree}: ${flip}`).toBe('damaged');
+      const kind = (['absent', 'refused'] as const).filter((one) => outcomes.includes(one)).join(' and ');
+      counts[kind || 'right'] = (counts[kind || 'right'] ?? 0) + 1;
+    }
+    console.info('flips by their effect on reads:', counts);
+    expect(counts.refused).toBeGreaterThan(0);
+  });
+
+  test.for(ROUNDS)('no response has a wrong value after a flip in %s', async (tree) => {
+    const flip = inTree(tree)(await reset(), random);
+    expect(await outcomesAfterStart(cluster, 1, expected), flip).not.toContain('wrong');
+  });
+
+  test('it refuses a damaged value, serves the others, and can be salvaged', async () => {
+    const file = await reset();
+    replaceBytes(file, RIGHT, WRONG);
+    await cluster.start(1, ...FLAGS);
+    const refusal = await cluster.metadata(1, '/self/site/dns', GUEST);
+    expect([refusal.status, refusal.headers['x-metad-error']]).toEqual([503, 'damaged']);
+    expect((await cluster.manage(1, 'GET', '/v1/data/site')).status).toBe(503);
+    expect(json(await cluster.metadata(1, '/self/site/ntp', GUEST))).toBe('10.0.0.90');
+    expect((await run('check', 'data')).code).toBe(1);
+    expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt.*\n.*"A corrupt state"/m);
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+
+    const salvaged = join(cluster.scratch('salvage'), 'salvaged.backup');
+    expect(await metadctlOk('backup', salvaged, '--from-state', file, '--salvage')).toContain(
+      'may have a wrong value at "/site/dns": a row of the table data does not match its checksum',
+    );
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
+    copyFileSync(salvaged, file);
+    await cluster.start(1, ...FLAGS);
+    await cluster.client().data.merge('/site', { dns: RIGHT });
+    expect(await responsesOf(cluster, 1)).toEqual(expected);
+    expect((await run('check', 'data')).code).toBe(0);
+  });
+
+  test('a consistency check, a backup and verify find a lost row', async () => {
+    const db = new Database(await reset());
+    db.prepare("DELETE FROM data WHERE path = '/site/ntp'").run();
+    db.close();
+    const lost = { code: expect.toBeOneOf([1, 5]), output: expect.stringContaining('rows may be missing') };
+    expect(await metadctl('verify', cluster.node(1).dataDir)).toEqual(lost);
+    await cluster.start(1, ...FLAGS);
+    expect((await run('check', 'data')).code).toBe(1);
+    expect(await run('backup', join(cluster.scratch('lost'), 'backup'))).toEqual(lost);
+  });
+});
+
+describe(`three nodes, seed ${SEED}`, () => {
+  const cluster = useCluster();
+  let expected: unknown[] = [];
+
+  beforeAll(async () => {
+    await formWithHosts(cluster, 3);
+    expected = await responsesOf(cluster, 1);
+  });
+
+  test('a read of a damaged value is refused, and starts the repair', async () => {
+    await damage(cluster, 3, (file) => replaceBytes(file, RIGHT, WRONG), ...FLAGS);
+    await cluster.ready(3);
+    expect((await cluster.metadata(3, '/self/site/dns?consistency=linearizable', GUEST)).status).toBe(503);
+    expect((await repaired(cluster, 3)).last_repair?.reason).toContain(
+      'table data does not match its checksum',
+    );
+    expect(await responsesOf(cluster, 3)).toEqual(expected);
+  });
+
+  test.for(ROUNDS)(
+    'no response has a wrong value after a flip in %s, and the node recovers',
+    async (tree) => {
+      await cluster.stop(3);
+      forgetRepair(cluster.node(3).dataDir);
+      const flip = inTree(tree)(stateFileOf(cluster, 3), random);
+      expect(await outcomesAfterStart(cluster, 3, expected), flip).not.toContain('wrong');
+      await waitUntil(async () => {
+        const { nodes } = await compareThrough(cluster, 1);
+        return nodes[3]?.verdict === 'agrees' && isDeepStrictEqual(await responsesOf(cluster, 3), expected);
+      }, `node 3 to have the right data after ${flip}`);
+    },
+  );
+});
+
+describe('the migration of three nodes', () => {
+  const cluster = useCluster();
+  const waiting = (id: number) => {
+    const db = new Database(stateFileOf(cluster, id), { readonly: true });
+    try {
+      return Number(db.prepare('SELECT count(*) FROM data WHERE checksum IS NULL').pluck().get());
+    } finally {
+      db.close();
+    }
+  };
+
+  test('survives a crash, lets writes continue, and leaves earlier damage to the consistency check', async () => {
+    await formWithHosts(cluster, 3, '--max_feature_level', '9');
+    await cluster
+      .client()
+      .data.merge('/many', Object.fromEntries(Array.from({ length: 30_000 }, (_, i) => [i, ''])));
+    await damage(cluster, 3, (file) => replaceBytes(file, RIGHT, WRONG), ...FLAGS);
+    await cluster.ready(3);
+    for (const id of [1, 2]) {
+      await cluster.stop(id);
+      await cluster.start(id, ...FLAGS);
+    }
+    await untilHighestLevel(cluster);
+    await cluster.kill9(2);
+    expect(waiting(2)).toBeGreaterThan(0);
+    await cluster.start(2, ...FLAGS);
+    await waitUntil(async () => {
+      await cluster.write(1, 'during', `${waiting(2)}`);
+      return cluster.ids.every((id) => waiting(id) === 0);
+    }, 'the end of the migration');
+    expect(verdictsOf(await compareAll(cluster))).toEqual({ 1: 'agrees', 2: 'agrees', 3: 'outvoted' });
+    await repaired(cluster, 3);
+    expect(json(await cluster.metadata(3, '/self/site/dns', GUEST))).toBe(RIGHT);
+  });
+});
