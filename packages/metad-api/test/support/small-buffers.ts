@@ -13,7 +13,7 @@ const SIZES = [7, 13, 61, Number.POSITIVE_INFINITY];
  */
 export function useSmallBuffers(): { next(scale?: number): void } {
   const size = { bytes: Number.POSITIVE_INFINITY, count: 0 };
-  const { buffers } = BodyBuilder.prototype;
+  const { buffers, finish } = BodyBuilder.prototype;
   // A spy would keep every body in memory.
   BodyBuilder.prototype.buffers = function () {
     return buffers.call(this).flatMap((whole) => {
@@ -23,8 +23,16 @@ export function useSmallBuffers(): { next(scale?: number): void } {
       return pieces;
     });
   };
+  // With every second size, all bodies are decoded to text like the small ones, which rarely contain a buffer.
+  BodyBuilder.prototype.finish = function () {
+    const { length } = this;
+    if (size.count % 2 === 1) this.length = 0;
+    const body = finish.call(this);
+    this.length = length;
+    return body;
+  };
   onTestFinished(() => {
-    BodyBuilder.prototype.buffers = buffers;
+    Object.assign(BodyBuilder.prototype, { buffers, finish });
   });
   return {
     next(scale = 1) {
