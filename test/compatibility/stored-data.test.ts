@@ -11,6 +11,7 @@ import { readReleases } from './release.ts';
 import { type Answers, manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
 
 const HISTORY = 'manage /v1/history';
+const CLIENTS = 'manage /v1/clients';
 /** The feature level that introduced consistency checks. */
 const COMPARISON_LEVEL = 6;
 
@@ -25,6 +26,9 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
   const cluster = useCluster();
   const files = cluster.scratch('files');
   const { [HISTORY]: history, ...content } = state.answers;
+  // Up to 0.10.0, the list of clients had MAC addresses only on request.
+  const allClients = content[`${CLIENTS}?macs=true`];
+  if (allClients !== undefined) content[CLIENTS] = allClients;
 
   beforeAll(() => {
     execFileSync('tar', ['-xzf', archive, '-C', files]);
