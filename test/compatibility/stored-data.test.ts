@@ -25,10 +25,10 @@ function withHold(answer: Answers[string]): Answers[string] {
 describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
   const cluster = useCluster();
   const files = cluster.scratch('files');
-  const { [HISTORY]: history, ...content } = state.answers;
+  const { [HISTORY]: history, ...recorded } = state.answers;
   // Up to 0.10.0, the list of clients had MAC addresses only on request.
-  const allClients = content[`${CLIENTS}?macs=true`];
-  if (allClients !== undefined) content[CLIENTS] = allClients;
+  const allClients = recorded[`${CLIENTS}?macs=true`];
+  const content = allClients === undefined ? recorded : { ...recorded, [CLIENTS]: allClients };
 
   beforeAll(() => {
     execFileSync('tar', ['-xzf', archive, '-C', files]);
