@@ -24,7 +24,7 @@ export const SHORT_PASS = {
     'test/e2e/upgrades/{guest-health,rolling-upgrade}.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
     'test/faults/slow-guests.test.ts',
-    'test/faults/{guests,handovers,identity,kill-loop,mixed-releases,waits}.test.ts',
+    'test/faults/{guests,handovers/handovers,identity,kill-loop,mixed-releases,waits}.test.ts',
     'test/soak/soak.test.ts',
   ],
   /** They assert that no election happens, or that no node becomes stale, so each gets the machine for itself. */

@@ -116,7 +116,7 @@ const LONG: Patterns = {
   simulation: ['test/simulation/**/*'],
   operators: ['test/operators/*'],
   'fault-rounds': ['test/faults/{kill-loop,waits}'],
-  guests: ['test/faults/{guests,handovers,lagging-learner}'],
+  guests: ['test/faults/{guests,handovers/handovers,lagging-learner}'],
   'mixed-releases': ['test/faults/mixed-releases'],
   'damaged-log': ['test/faults/damaged-log'],
   'bit-flips': ['test/faults/{bit-flips,flips/flipped-rows}'],

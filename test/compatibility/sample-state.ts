@@ -189,6 +189,9 @@ async function writeProfiles(node: Node): Promise<void> {
   await write('PATCH', '/v1/hosts/shared', { merge: true, cloudInit: { 'user-data': '#!/bin/sh\n' } });
   await write('PUT', '/v1/profiles/gone', { cloudInit });
   await write('DELETE', '/v1/profiles/gone');
+  // The registry remembers the tenant whose data a removed profile has left.
+  await write('PUT', '/v1/profiles/left', { tenant: 'shop', data: { key: 'a' } });
+  await write('DELETE', '/v1/profiles/left');
 }
 
 /** Each place where a MAC address is stored, if the cluster knows them. */

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { FAULT_ROUNDS, isShortPass, SEED } from '../effort.ts';
-import { missingGo } from '../harness/agent.ts';
-import { useCluster } from '../harness/cluster.ts';
-import { EXAMPLES, findObstacle } from '../harness/example-proxy.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
-import { FaultySite } from './guests/site.ts';
-import { FAULTS, play, SERVED } from './handovers/story.ts';
+import { FAULT_ROUNDS, isShortPass, SEED } from '../../effort.ts';
+import { missingGo } from '../../harness/agent.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, findObstacle } from '../../harness/example-proxy.ts';
+import { LONG_RUN, skipFor } from '../../skips.ts';
+import { FaultySite } from '../guests/site.ts';
+import { FAULTS, play, SERVED } from './story.ts';
 
 const obstacle = missingGo ?? findObstacle(EXAMPLES[0]) ?? findObstacle(EXAMPLES[1]);
 const ROUNDS = isShortPass ? FAULTS.length : Math.max(FAULT_ROUNDS, FAULTS.length);
