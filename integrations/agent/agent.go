@@ -189,11 +189,10 @@ func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 	}
 	// This resource is new or changed, so the pending claims don't cover it.
 	a.pendingClaims = nil
-	if i := slices.IndexFunc(a.targets, func(other *target) bool { return other.RealDest == t.RealDest }); i >= 0 {
-		a.log.Warn("two resources have the same dest, and overwrite each other", "dest", t.Dest, "first", a.targets[i].Name, "second", t.Name)
-	}
-	for _, name := range t.Ignored {
-		a.log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
+	if t.Mistake == "" {
+		for _, name := range t.Ignored {
+			a.log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
+		}
 	}
 	return t
 }

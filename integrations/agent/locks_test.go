@@ -124,15 +124,6 @@ func TestAFailedInstallMakesNoReloadDue(t *testing.T) {
 	g.expectFiles("state/*", "state/registered")
 }
 
-func TestTwoResourcesMayShareADestination(t *testing.T) {
-	g := newGuest(t, selfAt(1, `{"x":"1"}`))
-	g.writer("a", "shared", "a", reloadCmd(": a"))
-	g.writer("b", "shared", "b", reloadCmd(": b"))
-	g.must(g.once())
-	g.expectFile("shared", "b")
-	g.untilLog("two resources have the same dest")
-}
-
 func TestAStartRemovesOnlyStagedCopies(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX)

@@ -104,6 +104,9 @@ func (t *target) plan() (*change, *failure) {
 		}
 		values[s.path], wasCurrent = s.state.Value, wasCurrent && s.wasCurrent
 	}
+	if t.Mistake != "" {
+		return nil, &failure{client.Render, fmt.Errorf("%s: %s", t.Name, t.Mistake)}
+	}
 	old, err := readDestination(t.Dest)
 	if err != nil {
 		return nil, &failure{client.Install, err}

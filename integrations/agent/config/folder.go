@@ -54,6 +54,7 @@ func LoadFolder(settings Settings) (Folder, error) {
 		}
 	}
 	f.Resources = slices.DeleteFunc(f.Resources, func(r Resource) bool { return problems[r.Name] != nil })
+	markSharedDests(f.Resources)
 	return f, err
 }
 

@@ -42,6 +42,8 @@ type Resource struct {
 	ReloadRetry bool
 	// Unknown settings in the file. Like confd, the agent ignores them.
 	Ignored []string
+	// Why the destination must not be written, or empty. Unlike an invalid file, this affects no other resource.
+	Mistake string
 }
 
 type resourceTable struct {
@@ -68,7 +70,7 @@ func loadResource(name string, settings Settings) (Resource, error) {
 	if err != nil {
 		return Resource{}, fmt.Errorf("%s: %w", name, err)
 	}
-	resource.Name, resource.Ignored = name, ignored
+	resource.Name, resource.Ignored, resource.Mistake = name, ignored, findMisspelling(ignored)
 	return resource, nil
 }
 
