@@ -182,10 +182,10 @@ test('hosts lose an address that turns out to be shared, and keep the others', a
 test('the plan shows the names that it makes', async () => {
   const site = await InProcessSite.open();
   const table = tableOf(site, 'VM,IP,Tenant\ndb,10.2.0.5,Red\x9b Ltd\ndb,10.3.0.5,blue\n');
-  const apply = `apply ${table} --name-prefix-column tenant --fix-names --yes`;
+  const apply = `apply ${table} --name-prefix-column tenant --data-column tenant --fix-names --yes`;
   expect(await site.must(apply)).toContain('hosts.csv:2: "Red\\u{9b} Ltd-db" becomes Red-Ltd-db\n');
   expect(await site.read('10.3.0.5', '/self/node/tenant')).toBe('blue');
-  expect(await site.must(apply)).toMatch(/^.*add --tenant-column "Tenant"\nNothing to change.\n$/);
+  expect(await site.must(apply)).toBe('Nothing to change.\n');
 });
 
 test('two tenants load inventories with the same addresses', async () => {
@@ -288,6 +288,21 @@ test('a table of host list changes nothing, whatever white space its values have
   expect(await site.must(`apply ${tableOf(site, table)}`)).toBe('Nothing to change.\n');
   await site.must(`apply ${tableOf(site, table.replace('"  c "', 'c'))} --yes`);
   expect(await site.manage('/v1/data/nodes/app')).toEqual({ ...data, indent: 'c' });
+});
+
+test('a table of host list is read back, although its data looks like host settings', async () => {
+  const [site, other] = [await InProcessSite.open(), await InProcessSite.open()];
+  const data = { tenant: 'ann', network: 'red', ip: '10.9.0.5', zone: 'a' };
+  await site.must(`apply ${site.fileWith({ hosts: { app: { addresses: '10.2.0.5', data } } })} --yes`);
+  const table = await site.must(`host list --format csv --column ${Object.keys(data).join(' --column ')}`);
+  expect(table).toMatch(/^name,address,data:tenant,data:network,data:ip,zone\n/);
+  expect(await site.must(`apply ${tableOf(site, table)}`)).toBe('Nothing to change.\n');
+  expect(await other.run(`apply ${tableOf(other, table.replaceAll('data:', ''))} --yes`)).toMatchObject({
+    code: 1,
+  });
+  expect((await other.manage('/v1/hosts')).hosts).toEqual([]);
+  await other.must(`apply ${tableOf(other, table)} --yes`);
+  expect(await other.manage('/v1/data/nodes/app')).toEqual(data);
 });
 
 test('an inventory keeps text as text, and merges no columns or networks', async () => {

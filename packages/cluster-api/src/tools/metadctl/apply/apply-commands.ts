@@ -126,7 +126,7 @@ export function applyCommand(options: ProgramOptions): Command {
       '--data_column <heading>',
       "CSV column to store in each host's data at /nodes/NAME (repeatable). " +
         'Pass "none" to store no columns. Default: all columns that are not used for another purpose. ' +
-        'The option is required if a heading suggests a secret',
+        'The option is required if such a column suggests a secret, a tenant, a network or more addresses',
       collect(String),
     )
     .option(

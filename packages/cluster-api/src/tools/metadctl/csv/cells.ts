@@ -22,9 +22,12 @@ export function cellText(cell: string): string {
   return unescapeFormula(cell.trim()).trim().replaceAll('\r\n', '\n');
 }
 
-/** The key in a host's data for a heading. */
+/** The key in a host's data for a heading. The prefix `data:` only marks the column as data. */
 export function keyOf(heading: string): string {
-  return cellText(heading).replace(/\s+/g, ' ').toLowerCase();
+  return cellText(heading)
+    .replace(/\s+/g, ' ')
+    .toLowerCase()
+    .replace(/^data:(?=\S)/, '');
 }
 
 /** Splits a cell into the texts that should be addresses, without checking them. Drops placeholders such as "n/a". */

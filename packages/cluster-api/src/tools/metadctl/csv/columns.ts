@@ -49,11 +49,6 @@ export interface Columns {
   /** The columns of `--meta-column`. Their headings are the keys. */
   readonly meta: readonly number[];
   readonly data: readonly number[];
-  /**
-   * The data columns that look like further address columns, by their heading and their cells. They cause a warning,
-   * unless the user has chosen the columns.
-   */
-  readonly addressLike: readonly number[];
   /** The data columns whose heading suggests a setting, each with its flag. Empty if the user has chosen the data. */
   readonly settingLike: readonly { readonly at: number; readonly flag: SettingFlag }[];
 }
@@ -87,6 +82,8 @@ const SETTINGS = {
   profile_column: /^profiles$/,
 };
 export type SettingFlag = keyof typeof SETTINGS;
+/** Without these settings, a host would get the wrong network or no tenant. The others only cause a warning. */
+const ISOLATING: readonly SettingFlag[] = ['tenant_column', 'network_column'];
 
 /** Matches the words of a heading, with a space between them. MAAS has a BMC's password in `power_parameters` too. */
 const SECRET =
@@ -145,6 +142,12 @@ export function flagFor(flag: SettingFlag, headings: readonly string[], at: numb
 /** Whether this is the column of `host list`, which has both kinds of addresses. */
 export function isHostListColumn(heading: string): boolean {
   return HOST_LIST_ADDRESS.test(wordOf(heading));
+}
+
+/** Returns the heading for a column of data. It has a prefix if `apply` could otherwise refuse the column as ambiguous. */
+export function dataHeadingOf(key: string): string {
+  const patterns = [HOST_LIST_ADDRESS, ADDRESS, MORE_ADDRESSES, ...ISOLATING.map((flag) => SETTINGS[flag])];
+  return matching([key], ...patterns).length > 0 ? `data:${key}` : key;
 }
 
 export function listOf(headings: readonly string[], positions: readonly number[]): string {
@@ -208,13 +211,28 @@ class ColumnChooser {
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
     const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
     const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
+    this.#refuseAmbiguous(settingLike, addressLike, addresses);
     const secretLike = data_column === undefined ? data.filter((at) => this.#isSecretLike(at)) : [];
     if (secretLike.length > 0)
       this.#fail(
         `${this.#list(secretLike)} may hold secrets, which the guests could read as host data; name each column to store with --data-column HEADING, or pass --data-column none`,
       );
-    const roles = { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data };
-    return { ...roles, addressLike, settingLike };
+    return { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data, settingLike };
+  }
+
+  /** Lists all such columns in one error, because `--data-column` for one of them would hide the others. */
+  #refuseAmbiguous(settingLike: Columns['settingLike'], addressLike: number[], addresses: number[]): void {
+    const settings = settingLike.filter(({ flag }) => ISOLATING.includes(flag));
+    const columns = [...settings.map(({ at }) => at), ...addressLike];
+    if (columns.length === 0) return;
+    const allAddresses = addressLike.length > 0 ? [...addresses, ...addressLike] : [];
+    const flags = [
+      ...settings.map(({ at, flag }) => flagFor(flag, this.#headings, at)),
+      ...allAddresses.map((at) => `--address-column ${this.#list([at])}`),
+    ];
+    this.#fail(
+      `${this.#list(columns)} may hold host settings or plain data; for settings, add ${flags.slice(0, MAX_LISTED).join(' ')}; for data, name each column to store with --data-column HEADING, or pass --data-column none`,
+    );
   }
 
   #checkMetaKeys(meta: readonly number[]): void {
@@ -239,8 +257,9 @@ class ColumnChooser {
 
   #findSettingLike(data: readonly number[]): Columns['settingLike'] {
     return (Object.keys(SETTINGS) as SettingFlag[]).flatMap((flag) => {
-      const at = this.#flags[flag] === undefined ? suggestedFor(flag, this.#headings) : undefined;
-      return at !== undefined && data.includes(at) && this.#isFilled(at) ? { at, flag } : [];
+      const columns = this.#flags[flag] === undefined ? matching(this.#headings, SETTINGS[flag]) : [];
+      const at = columns.find((one) => data.includes(one) && this.#isFilled(one));
+      return at === undefined ? [] : { at, flag };
     });
   }
 

@@ -137,17 +137,11 @@ class RowReader {
 
   begin({ line, cells }: Row, columns: Columns): void {
     this.#keys = cells.map(keyOf);
-    const { addressLike, settingLike } = columns;
     const where = `${this.#file}:${line}`;
     this.#desired.columnNotes.push(`${where}: ${describeColumns(cells, columns)}`);
-    for (const { at, flag } of settingLike)
+    for (const { at, flag } of columns.settingLike)
       this.#desired.warnings.push(
         `${where}: the column ${listOf(cells, [at])} is stored as plain data; to use it as a host setting, add ${flagFor(flag, cells, at)}`,
-      );
-    // These columns look like addresses, but will be stored as plain values: the hosts don't get those addresses.
-    if (addressLike.length > 0)
-      this.#desired.warnings.push(
-        `${where}: the addresses in ${listOf(cells, addressLike)} are stored as plain data; to assign them to the hosts, select each address column with --address-column HEADING`,
       );
   }
 

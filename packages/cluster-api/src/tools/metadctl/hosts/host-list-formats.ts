@@ -4,6 +4,7 @@ import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { escapeFormula } from '../../shared/spreadsheet-cells.ts';
 import { printable } from '../../shared/text.ts';
 import { cellText, keyOf, LABEL_COLUMN } from '../csv/cells.ts';
+import { dataHeadingOf } from '../csv/columns.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { withoutControls } from '../framework/output.ts';
@@ -90,7 +91,7 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
     const text = stringify(safe, { quoted_match: /[;\t\r]|^\s|\s$/, eof: false });
     if (rows.length > 0) print(process.stdout.isTTY ? withoutControls(text) : text);
   };
-  printRows([['name', 'address', ...columns]]);
+  printRows([['name', 'address', ...columns.map(dataHeadingOf)]]);
   return {
     add: (hosts) =>
       printRows(

@@ -93,11 +93,6 @@ test.each<[string, string, RegExp]>([
   ['hostname,ip\n,10.2.0.1\napp,10.2.0.5', 'app 10.2.0.5', /:2: left out this row, which has no name/],
   ['name,ip\nPatch panel,\napp,10.2.0.5', 'app 10.2.0.5', /:2: left out .*"Patch panel"/],
   ['name,ip\napp,DHCP', 'app', /:2: app has no address/],
-  [
-    'name,address,ip\napp,10.2.0.5,10.9.0.5',
-    'app 10.2.0.5 ip=10.9.0.5',
-    /:1: .*"ip" are stored as plain data/,
-  ],
   ['name,ip,os\napp,10.2.0.5,""""', 'app 10.2.0.5 os="', /:2: .*is stored literally/],
 ])('warns of %j', (text, host, warning) => {
   expect(read(text)).toMatchObject({ hosts: [host], warnings: [expect.stringMatching(warning)] });
@@ -188,7 +183,7 @@ test.each<[string, RegExp]>([
   ['name,ip,cluster\napp,10.2.0.5,a\n\nCluster,VM,IP\nb,app,10.2.0.6', /:5: app has the cluster/],
   ['name,ip,tenant\napp,10.2.0.999,red\napp,10.3.0.5,blue', /:3: app has the tenant/],
 ])('two machines with one name never become a host: %j', (text, cause) => {
-  for (const flags of [{}, BARE]) {
+  for (const flags of /tenant/i.test(text) ? [BARE] : [{}, BARE]) {
     expect(() => read(text, flags)).toThrow(cause);
     expect(() => read(text, flags)).not.toThrow('--data-column');
     const { hosts } = read(`${text}\n\nname,address\ndb,10.9.0.1`, { ...flags, skip_invalid: true });
@@ -329,6 +324,34 @@ test.for([
   });
   expect(read(`${table}x`, { data_column: [heading] }).warnings).toEqual([]);
 });
+
+test.for<[string, string, string, InputFlags]>([
+  ['Tenant', 'ann', '--tenant-column "Tenant"', { tenant_column: 'Tenant' }],
+  ['Network name', 'red', '--network-column "Network name"', { network_column: 'Network name' }],
+  [
+    'IP',
+    '10.9.0.5',
+    '--address-column "Address" --address-column "IP"',
+    { address_column: ['Address', 'IP'] },
+  ],
+])(
+  'the column %s is refused, unless it is empty or its purpose is given',
+  ([heading, cell, advice, flags]) => {
+    const table = `Name,Address,Tenant ID,${heading}\napp,10.2.0.5,,`;
+    for (const other of [{}, { skip_invalid: true }, { network: 'lan' }])
+      expect(() => read(table + cell, other)).toThrow(
+        `t.csv:1: "${heading}" may hold host settings or plain data; for settings, add ${advice}; for data, name each column to store with --data-column HEADING`,
+      );
+    expect(read(table).hosts).toEqual(['app 10.2.0.5']);
+    expect(read(table + cell, flags)).toMatchObject({
+      hosts: [expect.not.stringContaining('=')],
+      warnings: [],
+    });
+    const asData = { hosts: [`app 10.2.0.5 ${heading.toLowerCase()}=${cell}`], warnings: [] };
+    expect(read(table + cell, { data_column: [heading] })).toMatchObject(asData);
+    expect(read(`Name,Address,data:${heading}\napp,10.2.0.5,${cell}`)).toMatchObject(asData);
+  },
+);
 
 test('headings that only resemble those of secrets are accepted', () => {
   const headings = ['Bypass', 'PCI passthrough', 'GPU pass-through', 'SSH key', 'Secretary', 'power_type'];

@@ -61,13 +61,12 @@ c,,${MAC}@green,,blue,`;
   });
 });
 
-test('without the flags they stay data, each with a hint unless the user has chosen the data', () => {
+test('without the flags, tenants and networks are refused, and the others stay data with a hint', () => {
   const table = `Name,IP,MAC Address,Tenant,Network,User data\na,10.0.0.5,${MAC},ann,red,web.yaml`;
-  const { hosts, data, warnings } = read(table, {});
-  expect([hosts, data.length]).toEqual([{ a: { addresses: ['10.0.0.5'] } }, 4]);
+  expect(() => read(table, {})).toThrow('add --tenant-column "Tenant" --network-column "Network";');
+  const { hosts, data, warnings } = read(table, { tenant_column: 'Tenant', network_column: 'Network' });
+  expect([hosts.a?.addresses, hosts.a?.macs, data.length]).toEqual([['10.0.0.5@red'], undefined, 2]);
   expect(warnings.map((one) => one.split('add ')[1])).toEqual([
-    '--tenant-column "Tenant"',
-    '--network-column "Network"',
     '--mac-column "MAC Address"',
     '--cloud-init-column "User data"',
   ]);
@@ -125,7 +124,9 @@ test('tenants that differ only in their spelling get a warning', () => {
 test('rows of one name in two networks are one machine only if they have one tenant', () => {
   const table = `${HEADER}a,10.0.0.5,,ann,red,\na,10.0.0.6,,ann,blue,`;
   expect(read(table).hosts).toMatchObject({ a: { addresses: ['10.0.0.5@red', '10.0.0.6@blue'] } });
-  expect(() => read(table, { network_column: 'Network' })).toThrow('look like two machines');
+  expect(() => read(table, { network_column: 'Network', data_column: ['Tenant'] })).toThrow(
+    'look like two machines',
+  );
 });
 
 test.for<[string, string, InputFlags?]>([
@@ -148,7 +149,7 @@ test.for<[string, string, InputFlags?]>([
   ['a,10.0.0.5,,,,link', 'inside the folder that contains the table'],
   [`a,,${MAC},,,\nb,,${MAC.replaceAll(':', '-')},,,`, `the address ${MAC} is also in line 2`],
   ['a,10.0.0.5,,,,boot\na,10.0.0.6,,,,boot/web.yaml', 'two machines'],
-  ['a,10.0.0.5,,,red,\nb,10.0.0.5,,,blue,', 'add --network-column "Network"', {}],
+  ['a,10.0.0.5,,,red,\nb,10.0.0.5,,,blue,', 'add --network-column "Network"', { data_column: ['none'] }],
 ])('%j is refused', ([rows, message, flags]) => {
   expect(() => read(HEADER + rows, flags)).toThrow(message);
 });
