@@ -7317,7 +7317,7 @@ paths:
             type: array
             items:
               type: string
-          required: false
+          required: true
           style: form
           explode: false
           name: hosts

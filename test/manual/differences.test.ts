@@ -105,9 +105,9 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
     },
   ],
   'DELETE ?subs=: removes nothing': [['deletes-empty-subs']],
-  'DELETE /v1/rule without hosts: removes nothing, and the response says so': [
+  'DELETE /v1/rule without hosts: is rejected with 400': [
     ['rules-delete-without-hosts'],
-    async () => expect((await manage('DELETE', '/v1/rule')).text).toContain('no rules were removed'),
+    async () => expect((await manage('DELETE', '/v1/rule')).text).toContain('?hosts=IP'),
   ],
   'a mapping target with *, without rules: the * is taken literally; use access rules for wildcards': [
     async () => {

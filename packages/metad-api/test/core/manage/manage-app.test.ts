@@ -224,7 +224,11 @@ describe('rules', () => {
     expect(await shown(node, '/v1/rule?hosts=')).toEqual(all);
     expect(await shown(node, '/v1/rule?hosts=,0::1,10.9.9.9,host')).toEqual({ '::1': [] });
     expect(await shown(node, '/v1/rule?hosts=host')).toEqual({});
-    await node.write('DELETE', '/v1/rule');
+    const refused = await node.manage('DELETE', '/v1/rule');
+    expect([refused.status, await refused.text()]).toEqual([
+      400,
+      expect.stringContaining('DELETE /v1/rule?hosts=IP'),
+    ]);
     await node.write('DELETE', '/v1/rule?hosts=,host');
     expect(await shown(node, '/v1/rule')).toEqual(all);
     await node.write('DELETE', '/v1/rule?hosts=::ffff:10.1.0.1,%20::1');

@@ -25,8 +25,6 @@ export interface WritePlan {
   readonly items?: readonly number[];
   /** The body of the response, in place of the usual confirmation. */
   readonly document?: Document;
-  /** A hint in the confirmation. Only the text format has it, so that JSON stays as in the original API. */
-  readonly note?: string;
   /** Warnings about input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
   /** If true, rules and mapping targets are stored even if they look misspelled. */

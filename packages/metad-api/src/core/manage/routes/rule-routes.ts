@@ -31,6 +31,10 @@ import { WRITE_RESPONSES, write } from '../write/write.ts';
  */
 const MAX_CONDITIONAL_CLIENTS = 1000;
 
+/** The handler refuses a request without this parameter, to give a better message than the schema would. */
+const HOSTS_TO_DELETE = NAMES.optional().meta({ param: { style: 'form', explode: false, required: true } });
+const NO_HOSTS = 'specify the clients whose rules you want to remove, as in DELETE /v1/rule?hosts=IP,IP';
+
 const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...NETWORK_QUERY, ...READ_QUERY });
 const CHANGE_QUERY = z.object({ ...NETWORK_QUERY, ...FORMAT_QUERY });
 
@@ -71,7 +75,7 @@ const DELETE = createRoute({
   operationId: 'deleteRules',
   summary: 'Remove the rules of the clients that are listed in the parameter "hosts"',
   request: {
-    query: queryOf(z.object({ hosts: NAMES.optional(), ...CHANGE_QUERY.shape })),
+    query: queryOf(z.object({ hosts: HOSTS_TO_DELETE, ...CHANGE_QUERY.shape })),
     headers: CONDITIONAL_HEADERS,
   },
 });
@@ -92,12 +96,12 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
   }
   addRoute(app, DELETE, async (c) => {
     const { hosts } = c.req.valid('query');
+    if (hosts === undefined) return respond(c, badRequest(NO_HOSTS));
     const network = readNetwork(c, hosts);
     if (network.type === 'problem') return respond(c, network.problem);
-    const operation = await inTurns(deleteRules(hosts ?? [], new StepMeter(), network.value));
+    const operation = await inTurns(deleteRules(hosts, new StepMeter(), network.value));
     const plan = planOf(operation, c.req.valid('header'));
-    if (plan.type === 'problem') return respond(c, plan.problem);
-    return write(c, { ...plan.value, ...(hosts === undefined ? { note: NO_HOSTS } : {}) }, parts);
+    return plan.type === 'ok' ? write(c, plan.value, parts) : respond(c, plan.problem);
   });
 }
 
@@ -117,9 +121,6 @@ function planOf(operation: RuleCommand, headers: Headers): Checked<WritePlan> {
   );
   return ok({ operations, preconditions });
 }
-
-/** The note for a DELETE without `hosts`. As in the original API, that is not an error. */
-const NO_HOSTS = 'no rules were removed; specify the clients with the query parameter hosts=IP,IP';
 
 async function readRules(
   c: PortContext,

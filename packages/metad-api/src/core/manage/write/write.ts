@@ -205,10 +205,7 @@ async function replicate(
   const warnings = await review(
     mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
   );
-  const lines = [
-    ...(plan.note === undefined ? [] : [plan.note]),
-    ...warnings.map((one) => `warning: ${textOf(one)}`),
-  ];
+  const lines = warnings.map((one) => `warning: ${textOf(one)}`);
   const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
   const marks = { ...(isFinal && FINAL), ...(repeated && REPLAYED) };
   return answerOf({
