@@ -338,7 +338,7 @@ test.for<[string, string, string, InputFlags]>([
   'the column %s is refused, unless it is empty or its purpose is given',
   ([heading, cell, advice, flags]) => {
     const table = `Name,Address,Tenant ID,${heading}\napp,10.2.0.5,,`;
-    for (const other of [{}, { skip_invalid: true }, { network: 'lan' }])
+    for (const other of [{}, { skip_invalid: true }, { network: 'lan' }] as const)
       expect(() => read(table + cell, other)).toThrow(
         `t.csv:1: "${heading}" may hold host settings or plain data; for settings, add ${advice}; for data, name each column to store with --data-column HEADING`,
       );
