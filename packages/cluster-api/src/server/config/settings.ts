@@ -284,7 +284,7 @@ export const SETTINGS = z.object({
     duration({ min: 0, max: 60 * MINUTE }),
     '<time>',
     '30s',
-    'Time that a restarted node waits for a leader before it serves its local data, which may be stale (0 = never)',
+    'Time that a restarted node waits for a leader before it serves its local data as a stale node (0 = never)',
   ),
   drain_time: timing(
     duration({ min: 0, max: 10 * MINUTE }),

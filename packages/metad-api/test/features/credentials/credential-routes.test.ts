@@ -296,17 +296,19 @@ describe('a limit to paths', () => {
     ]);
   });
 
-  test('hides the versions whose changes are unknown', async () => {
+  test('hides a version whose changes are unknown, if they lie outside those paths', async () => {
     const { admin, ci } = await limited();
     const long = 'x'.repeat(900_000);
     await admin('PUT', '/v1/data/secret', { a: long, b: long, c: long });
     await admin('DELETE', '/v1/data/secret');
-    const versions = async (ask: Ask) => {
-      const { changes } = (await ask('GET', '/v1/history/apps')).body as { changes: { changed: unknown }[] };
+    const versions = async (ask: Ask, path: string) => {
+      const { changes } = (await ask('GET', `/v1/history${path}`)).body as {
+        changes: { changed: unknown }[];
+      };
       return changes.map(({ changed }) => changed !== null);
     };
-    expect(await versions(admin)).toEqual([false, true]);
-    expect(await versions(ci)).toEqual([true]);
+    expect(await versions(admin, '/secret')).toEqual([false, true, true]);
+    expect(await versions(ci, '/apps')).toEqual([true]);
   });
 });
 

@@ -255,7 +255,7 @@ function describeChange(last: NodeState, next: NodeState): string {
   if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;
   if (last.caughtUp !== next.caughtUp) return 'caught up: serving reads';
   if (servingOf(next).state === 'lastKnown' && servingOf(last).state !== 'lastKnown')
-    return 'this node has been unable to catch up since it started; serving its last known data, which may be stale';
+    return 'this node has been unable to catch up since it started; serving its last known data as a stale node, which may refuse guests that it knows only by their address';
   return `${next.role} in term ${next.term}`;
 }
 
