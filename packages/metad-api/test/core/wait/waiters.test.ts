@@ -348,6 +348,8 @@ describe('the duration of a wait', () => {
     ['&prev_version=undefined', 1],
     ['&version=1', 1],
     ['&index=1', 1],
+    ['&prev_verison=1', 1],
+    ['&v=1', 1],
     ['&base=1', 1],
     ['&patch=true&cursor=1.2.b3', 1],
     ['&patch=true&base=undefined', 1],
