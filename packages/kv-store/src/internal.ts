@@ -69,7 +69,15 @@ export {
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/mac-address.ts';
-export { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, segmentsOf } from './commands/path.ts';
+export {
+  canonicalPath,
+  isAtOrBelow,
+  joinPath,
+  listMayReplace,
+  parentOf,
+  ROOT,
+  segmentsOf,
+} from './commands/path.ts';
 export * from './commands/profile.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';

@@ -1,12 +1,9 @@
 import type Database from 'better-sqlite3';
 import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
 import type { ContentCommand } from '../commands/command.ts';
-import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import { joinPath, listMayReplace, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { HostConflict } from '../commands/registry.ts';
 import type { Leaf } from '../commands/state-content.ts';
-
-/** Matches a relative path that begins with the index of a list. */
-const ITEM = /^(?:0|[1-9]\d*)(?:\/|$)/;
 
 /**
  * Checks a strict write against the shape of the data. Such a write replaces the values that its leaves would hide. It is
@@ -31,16 +28,19 @@ export class StrictWrites {
   plan(operations: readonly ContentCommand[]): HostConflict | TreeCommand[] {
     const commands = operations.filter((one): one is TreeCommand => 'tree' in one && one.tree === 'data');
     const net = combineCommands(commands);
+    const { branches, covered } = this.#branchesAbove(net.leaves);
     const lists = commands.flatMap((one) => (isForLists(one) ? one.paths : []));
     if (lists.length > 0) {
       const isRemoved = removalsOf(combineCommands(commands.filter((one) => !isForLists(one))));
-      const branch = lists.find((list) =>
-        this.#hasBelow(list, (path, relative) => !ITEM.test(relative) && !isRemoved(path)),
+      const leaves = new Set(net.leaves.map(([path]) => path));
+      const isWritten = (path: string) => leaves.has(path) || branches.has(path);
+      const branch = lists.find(
+        (list) =>
+          !listMayReplace(this.#namesIn(list, isRemoved), (name) => isWritten(joinPath(list, `/${name}`))),
       );
       if (branch !== undefined) return { cause: 'notAList', host: '', address: branch };
     }
     const isRemoved = removalsOf(net);
-    const { branches, covered } = this.#branchesAbove(net.leaves);
     const hidden = net.leaves.find(
       ([leaf]) =>
         branches.has(leaf) ||
@@ -70,12 +70,17 @@ export class StrictWrites {
     return this.#anyBetween.get(from, to) !== undefined;
   }
 
-  #hasBelow(branch: string, test: (path: string, relative: string) => boolean): boolean {
+  #namesIn(branch: string, isRemoved: (path: string) => boolean): Set<string> {
+    const { from, to } = rangeBelow(branch);
+    const paths = this.#pathsBetween.all(from, to).filter((path) => !isRemoved(path));
+    return new Set(paths.flatMap((path) => path.slice(from.length).split('/', 1)));
+  }
+
+  #hasBelow(branch: string, test: (path: string) => boolean): boolean {
     // Most paths have no rows below them, and an iterator costs more than this query.
     if (!this.#isBranch(branch)) return false;
     const { from, to } = rangeBelow(branch);
-    for (const path of this.#pathsBetween.iterate(from, to))
-      if (test(path, path.slice(from.length))) return true;
+    for (const path of this.#pathsBetween.iterate(from, to)) if (test(path)) return true;
     return false;
   }
 }

@@ -67,3 +67,11 @@ export function isAtOrBelow(path: string, ancestor: string): boolean {
 export function rangeBelow(path: string): { readonly from: string; readonly to: string } {
   return path === ROOT ? { from: '/', to: '0' } : { from: `${path}/`, to: `${path}0` };
 }
+
+/**
+ * Whether a list may replace a branch whose children have these names. The branch must be a list, with the names 0 to
+ * n-1, so that a map of ports or ids is safe. A list with empty items is stored with gaps, and may be written again.
+ */
+export function listMayReplace(names: ReadonlySet<string>, isInNewList: (name: string) => boolean): boolean {
+  return [...names].every((_, index) => names.has(String(index))) || [...names].every(isInNewList);
+}

@@ -326,7 +326,7 @@ export const CONFLICT_CAUSES = [
   'tenantLeftData',
   /** A strict write has a value for the data path `address`, which has children. */
   'hasChildren',
-  /** A strict write has a list for the data path `address`, which has children that are not indexes. */
+  /** A strict write has a list for the data path `address`, which is a branch and not a list. */
   'notAList',
 ] as const;
 

@@ -1,4 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store/internal';
+import { isAtOrBelow, joinPath, listMayReplace, segmentsOf } from '@metad/kv-store/internal';
 import type { BatchOperation } from '@metad/metad-api/client';
 import { type Difference, dataDifference } from '../../shared/differences.ts';
 import type { Leaves } from '../../shared/files/leaves.ts';
@@ -30,14 +30,20 @@ const MAX_OPERATIONS = 1000;
  * Merges a document into the values `before`, as a PUT does: its lists replace the old ones. Throws a CommandError if a
  * value or a list is written to a branch that it may not replace.
  */
-export function merge(before: Values, { values, lists }: Leaves): Values {
+export function merge(before: Values, { values, lists, branches: written }: Leaves): Values {
   const kept = new Map(before);
+  const oldNames = new Map<string, Set<string>>();
   for (const path of lists.size === 0 ? [] : before.keys()) {
     const list = [...branchesAbove([path]), path].filter((one) => lists.has(one)).sort()[0];
     if (list === undefined) continue;
-    if (!/^(?:\/(?:0|[1-9]\d*)(?:\/|$)|$)/.test(path.slice(list.length))) throw inTheWay(list, 'a list');
+    const name = segmentsOf(path)[segmentsOf(list).length];
+    if (name !== undefined) oldNames.set(list, (oldNames.get(list) ?? new Set<string>()).add(name));
     kept.delete(path);
   }
+  const isWritten = (path: string) => values.has(path) || written.has(path);
+  for (const [list, names] of oldNames)
+    if (!listMayReplace(names, (name) => isWritten(joinPath(list, `/${name}`))))
+      throw inTheWay(list, 'a list');
   const branches = branchesAbove(kept.keys());
   const hidden = [...values.keys()].find((path) => branches.has(path));
   if (hidden !== undefined) throw inTheWay(hidden, 'a value');

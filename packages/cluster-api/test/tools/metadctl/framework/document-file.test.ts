@@ -164,6 +164,9 @@ test('a merged list replaces a list or a value, but no other branch', () => {
   expect(() => merge(valuesAt('/c/0', '/c/01'), leaves)).toThrow(
     "/c has values below it, so it can't have a list",
   );
+  expect(() => merge(valuesAt('/b/80', '/b/443'), leaves)).toThrow('/b has values below it');
+  const withGap = new Leaves().add('/', parseTree('{a: [x, {}, y]}', 'a'));
+  expect(merge(withGap.values, withGap)).toEqual(withGap.values);
 });
 
 test('only a terminal gets control characters escaped', () => {

@@ -43,6 +43,17 @@ test('a value or a list for a branch gets 409, unless the same batch removes the
   }
 });
 
+test('a list does not replace a map with numbers as names, but may repeat a list that has a gap', async () => {
+  const port = open();
+  const data = { ports: { 80: 'http', 443: 'https' }, nodes: { 1: { ip: 'a' }, 2: { ip: 'b' } } };
+  await port.must('PUT /v1/data', { ...data, gap: ['a', {}, 'b'] });
+  const before = await stored(port);
+  for (const path of Object.keys(data))
+    for (const list of [[], ['x']]) expect(await port.status(`PUT /v1/data/${path}`, list)).toBe(409);
+  await port.must('PUT /v1/data/gap', ['a', {}, 'b']);
+  expect(await stored(port)).toEqual(before);
+});
+
 test("a host's data follows the same rules, also in the preview of a registration", async () => {
   const port = open();
   const batchWith = (data: object) => ({ do: [{ put: '/v1/hosts/web', value: { addresses: [], data } }] });
@@ -88,11 +99,10 @@ function merged(values: Values, path: string, document: Json, visible: readonly 
     return { ...without(values, (one) => isBelow(path, one) && visible.includes(one)), [path]: document };
   }
   const isList = Array.isArray(document);
-  if (
-    isList &&
-    Object.keys(values).some((one) => isBelow(one, path) && !/\d/.test(one[path.length + 1] ?? ''))
-  )
-    return null;
+  const below = Object.keys(values).filter((one) => isBelow(one, path));
+  const names = [...new Set(below.map((one) => one.slice(path.length + 1).split('/')[0]))].sort();
+  const isWritten = (name = '') => /[xy]/.test(JSON.stringify(Object(document)[name] ?? ''));
+  if (isList && names.some((name, at) => name !== String(at)) && !names.every(isWritten)) return null;
   return Object.entries(document).reduce<Values | null>(
     (now, [name, child]) => now && merged(now, `${path}/${name}`, child, visible),
     isList ? cleared(values, path) : values,
