@@ -109,6 +109,10 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
     ['rules-delete-without-hosts'],
     async () => expect((await manage('DELETE', '/v1/rule')).text).toContain('?hosts=IP'),
   ],
+  'DELETE of rules or a mapping by a name that is not an address: is rejected with 400': [
+    ['mapping-delete-all'],
+    async () => expect((await manage('DELETE', '/v1/rule?hosts=web-1')).status).toBe(400),
+  ],
   'a mapping target with *, without rules: the * is taken literally; use access rules for wildcards': [
     async () => {
       await put('/v1/data/stars', { '*': 'star', other: 'secret' });

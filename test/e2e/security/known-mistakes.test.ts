@@ -301,10 +301,10 @@ test.for<[number, object]>([
   [400, { do: [{ put: '/v1/data', value: 'x' }] }],
   [400, { do: [{ put: '/v1/data/%zz', value: 'x' }] }],
   [400, { do: [{ delete: '/v1/data/odd', subs: ['', '/', '..'] }] }],
-  [200, { do: [{ delete: '/v1/rule', hosts: ['', 'no address'] }] }],
+  [400, { do: [{ delete: '/v1/rule', hosts: ['', 'no address'] }] }],
   [200, { do: [{ put: '/v1/data/odd/\ud800', value: '\ud800' }] }],
   [200, { do: [{ delete: '/v1/data/odd', subs: ['\ud800'] }] }],
-  [200, { do: [{ delete: '/v1/rule', hosts: ['\ud800'] }] }],
+  [400, { do: [{ delete: '/v1/rule', hosts: ['\ud800'] }] }],
   [
     412,
     {

@@ -118,8 +118,14 @@ const STORIES: Record<string, Story> = {
     seen: ['a', null],
   },
   'a second host with its instance id': {
-    start: [NEUTRON, RED_HOST],
-    calls: [['PUT', '/v1/hosts/b', { addresses: [], instanceId: 'i' }]],
+    // Only an undo can create such a host.
+    start: [
+      ['PUT', '/v1/hosts/b', { addresses: [], instanceId: 'i' }],
+      ['DELETE', '/v1/hosts/b'],
+      NEUTRON,
+      RED_HOST,
+    ],
+    calls: [['POST', '/v1/undo', { version: 3 }]],
     sent: viaNeutron('i'),
     seen: ['a', null],
   },

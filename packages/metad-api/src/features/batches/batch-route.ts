@@ -318,7 +318,7 @@ function* treeOperation(item: OperationItem, kind: TreeKind, path: string, size:
 function* ruleOperation(item: OperationItem, context: BatchContext): Steps<Checked<ContentCommand>> {
   if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed for data and mappings'));
   if (item.value === undefined) {
-    if (item.hosts !== undefined) return ok(yield* deleteRules(item.hosts, context.size.steps));
+    if (item.hosts !== undefined) return yield* deleteRules(item.hosts, context.size.steps);
     return refuse(badRequest('specify the clients whose rules you want to remove, as in "hosts": ["IP"]'));
   }
   if (item.hosts !== undefined) return refuse(badRequest('"hosts" is only allowed with "delete"'));

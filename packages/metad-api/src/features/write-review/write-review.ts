@@ -1,5 +1,5 @@
 import { type AccessChange, isUndo, namesProfile } from '@metad/kv-store/internal';
-import { type Checked, ok } from '../../core/http/problem.ts';
+import { type Checked, ok, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';
 import { inTurns } from '../../core/steps.ts';
@@ -10,6 +10,7 @@ import { mayAffectNextVms, warningsOfNextVms } from '../enrollment/checks/next-v
 import { reviewTenantChanges } from '../enrollment/checks/tenant-changes.ts';
 import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
+import { findTakenInstanceId } from '../hosts/checks/instance-ids.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
 import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
@@ -25,7 +26,7 @@ interface ReviewParts extends DeliveryParts {
   readonly gatewayWatch: GatewayWatch;
 }
 
-/** Runs the checks of all features on a write before it is proposed. Only the first three checks can refuse the write. */
+/** Runs the checks of all features on a write before it is proposed. Only the first four checks can refuse the write. */
 export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Checked<ReviewedWrite>> {
   const { operations, identity, mayReadRules } = write;
   const { feed } = parts;
@@ -34,6 +35,13 @@ export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Pro
       ? feed.read((view) => reviewHosts(view, operations))
       : ok({ operations, warnings: [] });
   if (hosts.type === 'problem') return hosts;
+  const findTaken = () =>
+    isUndo(operations) ? null : feed.read((view) => findTakenInstanceId(view, operations));
+  if (operations.some((one) => one.type === 'putHost' && one.instanceId !== undefined) && findTaken()) {
+    // The sender may have just removed the other host through another node.
+    const problem = (await parts.freshness.passBarrier()) ?? findTaken();
+    if (problem !== null) return refuse(problem);
+  }
   const joins = operations.some(mayJoinFiles) ? await inTurns(reviewJoins(operations, feed)) : null;
   if (joins?.type === 'problem') return joins;
   const tenants = await reviewTenantChanges(hosts.value.operations, parts);

@@ -155,7 +155,7 @@ describe('mapping', () => {
       '2001:db8::7': { a: '/a' },
     });
     expect(await shown(node, '/v1/mapping/2001:db8::0:7/a')).toBe('/a');
-    await node.write('DELETE', '/v1/mapping?subs=%202001:0db8::7%20,host-a,');
+    await node.write('DELETE', '/v1/mapping?subs=%202001:0db8::7%20,10.9.9.9,');
     expect(await shown(node, '/v1/mapping')).toEqual({ '10.1.0.1': { b: '//b/' } });
     await node.write('PUT', '/v1/mapping/::ffff:10.1.0.1/g/x', '/x');
     await node.write('DELETE', '/v1/mapping/10.1.0.1?subs=b,.,%20');
@@ -192,14 +192,12 @@ describe('mapping', () => {
     expect(node.replica.commands).toEqual([]);
   });
 
-  test('a path without an IP address is not found, and can be deleted', async () => {
+  test('a path without an IP address is not found, and its deletion is refused', async () => {
     const node = new TestNode();
     expect(await sent(node, 'GET', '/v1/mapping/not-an-address')).toEqual([404, NOT_FOUND]);
-    expect(await sent(node, 'DELETE', '/v1/mapping/not-an-address/x')).toEqual([
-      200,
-      { code: 200, type: 'OK' },
-    ]);
-    expect(await shown(node, '/v1/mapping')).toEqual({});
+    for (const target of ['/v1/mapping/web-1', '/v1/mapping/web-1/x', '/v1/mapping?subs=::1,web-1'])
+      expect(await sent(node, 'DELETE', target)).toEqual([400, ERROR('"web-1" is not an IP address')]);
+    expect(node.replica.commands).toEqual([]);
   });
 });
 
@@ -229,7 +227,14 @@ describe('rules', () => {
       400,
       expect.stringContaining('DELETE /v1/rule?hosts=IP'),
     ]);
-    await node.write('DELETE', '/v1/rule?hosts=,host');
+    for (const name of ['web-1', '10.1.0.0/24', '10.1.0.2@']) {
+      const reply = await node.manage('DELETE', `/v1/rule?hosts=10.1.0.1,${name}`);
+      expect([reply.status, await reply.text()]).toEqual([
+        400,
+        expect.stringContaining(`"${name}" is not an IP address`),
+      ]);
+    }
+    await node.write('DELETE', '/v1/rule?hosts=,10.9.9.9');
     expect(await shown(node, '/v1/rule')).toEqual(all);
     await node.write('DELETE', '/v1/rule?hosts=::ffff:10.1.0.1,%20::1');
     expect(Object.keys(Object(await shown(node, '/v1/rule')))).toEqual(['10.1.0.2']);

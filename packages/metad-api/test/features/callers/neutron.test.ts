@@ -20,6 +20,42 @@ async function openNode(): Promise<TenantNode> {
   return node;
 }
 
+/** Stores a second host with the instance id of `blue`, which is possible only while the network has no Neutron. */
+async function addClone(node: TenantNode): Promise<void> {
+  await node.write('PUT', '/v1/networks/blue', {});
+  await node.register('clone', '10.0.0.7@blue', { instanceId: 'b' });
+  await node.write('PUT', '/v1/networks/blue', { neutron: true });
+}
+
+const put = (name: string, instanceId: string, ...addresses: string[]) => ({
+  put: `/v1/hosts/${name}`,
+  value: { addresses, instanceId },
+});
+const patch = (name: string, value: object) => ({ patch: `/v1/hosts/${name}`, value });
+
+test.for<[number, string, object[]]>([
+  [409, 'a new host', [put('new', 'b')]],
+  [409, 'meta-data', [patch('plain', { cloudInit: { 'meta-data': 'instance-id: b' } })]],
+  [409, 'the id of a host outside Neutron', [patch('blue', { instanceId: 'p' })]],
+  [409, 'two new hosts', [put('one', 'n', '10.0.0.8@red'), put('two', 'n')]],
+  [200, 'two hosts outside Neutron', [put('new', 'p', '10.0.0.8')]],
+  [200, 'a replaced host', [put('new', 'r', '10.0.0.8@red'), { delete: '/v1/hosts/red' }]],
+  [200, 'a swap', [patch('red', { instanceId: 'p' }), patch('plain', { instanceId: 'r' })]],
+])('a write that reuses an instance id gets %i: %s', async ([status, , operations]) => {
+  const node = await openNode();
+  const reply = await node.manage('POST', '/v1/batch', { do: operations });
+  const isExplained = (await reply.text()).includes('instance id of another host');
+  expect([reply.status, isExplained]).toEqual([status, status === 409]);
+  expect(await node.secret(viaNeutron('b'))).toBe('blue');
+});
+
+test('hosts that already share an instance id can be edited and separated', async () => {
+  const node = await openNode();
+  await addClone(node);
+  for (const instanceId of ['b', 'c']) await node.write('PATCH', '/v1/hosts/clone', { instanceId });
+  expect(await node.secret(viaNeutron('b'))).toBe('blue');
+});
+
 test('tenants with one address are told apart by their instance ids', async () => {
   const node = await openNode();
   expect([await node.secret(viaNeutron('r')), await node.secret(viaNeutron('b'))]).toEqual(['red', 'blue']);
@@ -44,7 +80,7 @@ test('X-Forwarded-For chooses only among the addresses of the host in Neutron ne
 
 test('a request that is not accepted never falls back to its address', async () => {
   const node = await openNode();
-  await node.register('clone', '10.0.0.7@blue', { instanceId: 'b' });
+  await addClone(node);
   for (const [sent, status] of [
     [viaNeutron('r', {}, ''), 403],
     [viaNeutron('b', { 'x-instance-id': 'r' }), 403],

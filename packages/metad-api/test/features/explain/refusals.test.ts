@@ -83,8 +83,9 @@ test.for<[string, Case, number, boolean, RegExp]>([
 });
 
 test('an instance id that two hosts have', async () => {
-  const node = await openNode(NEUTRON);
+  const node = await openNode({ network: {} });
   await node.register('clone', '10.0.0.7@red', { instanceId: 'i-1' });
+  await node.write('PUT', '/v1/networks/red', NEUTRON.network);
   expect(await node.secret(NEUTRON.sent)).toBe(404);
   expect((await explain(node)).refusals).toMatchObject([
     { status: 404, certain: true, reason: expect.stringContaining('belongs to several hosts') },

@@ -126,7 +126,12 @@ export function applyCommand(options: ProgramOptions): Command {
       '--data_column <heading>',
       "CSV column to store in each host's data at /nodes/NAME (repeatable). " +
         'Pass "none" to store no columns. Default: all columns that are not used for another purpose. ' +
-        'The option is required if such a column suggests a secret, a tenant, a network or more addresses',
+        'A column that suggests a secret is stored only if you pass it here',
+      collect(String),
+    )
+    .option(
+      '--ignore_column <heading>',
+      'CSV column to leave out, even if it suggests a tenant, a network or more addresses (repeatable)',
       collect(String),
     )
     .option(

@@ -41,6 +41,7 @@ const TABLE_FLAGS = [
   'name_prefix_column',
   'address_column',
   'data_column',
+  'ignore_column',
   'mac_column',
   'tenant_column',
   'network_column',

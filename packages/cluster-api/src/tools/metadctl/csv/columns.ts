@@ -15,6 +15,7 @@ export interface ColumnFlags {
   readonly name_prefix_column?: readonly string[];
   readonly address_column?: readonly string[];
   readonly data_column?: readonly string[];
+  readonly ignore_column?: readonly string[];
   readonly mac_column?: readonly string[];
   readonly tenant_column?: string;
   readonly network_column?: string;
@@ -195,7 +196,14 @@ class ColumnChooser {
       address_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
       this.#findAddresses(macs);
     const chosenData = data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one)));
-    const rest = this.#all.filter((at) => at !== name && !addresses.includes(at) && !settings.includes(at));
+    const ignored = (this.#flags.ignore_column ?? []).map((one) => this.#chosen(one));
+    const taken = [name, ...addresses, ...settings];
+    const used = ignored.filter((at) => taken.includes(at) || chosenData?.includes(at));
+    if (used.length > 0)
+      this.#fail(
+        `can't ignore ${this.#list(used)}, which the hosts would get; choose other columns, for example with --address-column HEADING`,
+      );
+    const rest = this.#all.filter((at) => !taken.includes(at) && !ignored.includes(at));
     const keys = this.#headings.map(keyOf);
     const data = chosenData ?? rest.filter((at) => keys[at] !== LABEL_COLUMN);
     const columnsByKey = Map.groupBy(keys, (key) => key);
@@ -208,10 +216,12 @@ class ColumnChooser {
         `the column ${JSON.stringify(invalidKey)} can't be used as a data path; use headings such as zone or disk/size`,
       );
     this.#checkMetaKeys(meta);
-    const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
-    const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
-    const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
-    this.#refuseAmbiguous(settingLike, addressLike, addresses);
+    const unclear = chosenData ? rest.filter((at) => !data.includes(at) && !prefixes.includes(at)) : data;
+    const others = address_column ? [] : candidatesIn(this.#headings, {}).addresses;
+    const addressLike = others.filter((at) => unclear.includes(at) && this.#hasOtherAddresses(at, addresses));
+    const suggested = this.#findSettingLike(unclear);
+    this.#refuseAmbiguous(suggested, addressLike, addresses);
+    const settingLike = chosenData ? [] : suggested;
     const secretLike = data_column === undefined ? data.filter((at) => this.#isSecretLike(at)) : [];
     if (secretLike.length > 0)
       this.#fail(
@@ -220,7 +230,6 @@ class ColumnChooser {
     return { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data, settingLike };
   }
 
-  /** Lists all such columns in one error, because `--data-column` for one of them would hide the others. */
   #refuseAmbiguous(settingLike: Columns['settingLike'], addressLike: number[], addresses: number[]): void {
     const settings = settingLike.filter(({ flag }) => ISOLATING.includes(flag));
     const columns = [...settings.map(({ at }) => at), ...addressLike];
@@ -231,7 +240,7 @@ class ColumnChooser {
       ...allAddresses.map((at) => `--address-column ${this.#list([at])}`),
     ];
     this.#fail(
-      `${this.#list(columns)} may hold host settings or plain data; for settings, add ${flags.slice(0, MAX_LISTED).join(' ')}; for data, name each column to store with --data-column HEADING, or pass --data-column none`,
+      `${this.#list(columns)} may hold host settings or plain data; for settings, add ${flags.slice(0, MAX_LISTED).join(' ')}; for data, name each column to store with --data-column HEADING, and each to drop with --ignore-column HEADING`,
     );
   }
 
@@ -255,10 +264,10 @@ class ColumnChooser {
     return SECRET.test(words) && this.#rows.some((row) => textAt(row, at) !== '');
   }
 
-  #findSettingLike(data: readonly number[]): Columns['settingLike'] {
+  #findSettingLike(among: readonly number[]): Columns['settingLike'] {
     return (Object.keys(SETTINGS) as SettingFlag[]).flatMap((flag) => {
       const columns = this.#flags[flag] === undefined ? matching(this.#headings, SETTINGS[flag]) : [];
-      const at = columns.find((one) => data.includes(one) && this.#isFilled(one));
+      const at = columns.find((one) => among.includes(one) && this.#isFilled(one));
       return at === undefined ? [] : { at, flag };
     });
   }

@@ -183,10 +183,10 @@ test.each<[string, RegExp]>([
   ['name,ip,cluster\napp,10.2.0.5,a\n\nCluster,VM,IP\nb,app,10.2.0.6', /:5: app has the cluster/],
   ['name,ip,tenant\napp,10.2.0.999,red\napp,10.3.0.5,blue', /:3: app has the tenant/],
 ])('two machines with one name never become a host: %j', (text, cause) => {
-  for (const flags of /tenant/i.test(text) ? [BARE] : [{}, BARE]) {
+  for (const flags of /tenant/i.test(text) ? [{ ignore_column: ['tenant'] }] : [{}, BARE]) {
     expect(() => read(text, flags)).toThrow(cause);
     expect(() => read(text, flags)).not.toThrow('--data-column');
-    const { hosts } = read(`${text}\n\nname,address\ndb,10.9.0.1`, { ...flags, skip_invalid: true });
+    const { hosts } = read(`${text}\n\nname,address,tenant\ndb,10.9.0.1,`, { ...flags, skip_invalid: true });
     expect(hosts).toEqual(['db 10.9.0.1']);
   }
 });
@@ -207,7 +207,7 @@ test.each<[string, RegExp]>([
   ['name,ip,id,tenant\napp,10.2.0.5,1,red\napp,10.3.0.5,2,', /differ in "tenant", "id";/],
   ['name,ip,vrf,interface\napp,10.2.0.5,prod,eth0\napp,10.3.0.5,oob,bmc', /differ in "vrf", "interface";/],
 ])('rows become one host only with a warning: %j', (text, warning) => {
-  expect(read(text, BARE)).toMatchObject({
+  expect(read(text, { ...BARE, ignore_column: text.match(/tenant/) ?? [] })).toMatchObject({
     hosts: ['app 10.2.0.5 10.3.0.5'],
     warnings: [expect.stringMatching(warning)],
   });
@@ -338,7 +338,8 @@ test.for<[string, string, string, InputFlags]>([
   'the column %s is refused, unless it is empty or its purpose is given',
   ([heading, cell, advice, flags]) => {
     const table = `Name,Address,Tenant ID,${heading}\napp,10.2.0.5,,`;
-    for (const other of [{}, { skip_invalid: true }, { network: 'lan' }] as const)
+    const others: InputFlags[] = [{ skip_invalid: true }, { network: 'lan' }, { data_column: ['Tenant ID'] }];
+    for (const other of [{}, BARE, ...others])
       expect(() => read(table + cell, other)).toThrow(
         `t.csv:1: "${heading}" may hold host settings or plain data; for settings, add ${advice}; for data, name each column to store with --data-column HEADING`,
       );
@@ -347,11 +348,29 @@ test.for<[string, string, string, InputFlags]>([
       hosts: [expect.not.stringContaining('=')],
       warnings: [],
     });
+    for (const other of [{}, BARE])
+      expect(read(table + cell, { ...other, ignore_column: [heading] })).toMatchObject({
+        hosts: ['app 10.2.0.5'],
+        warnings: [],
+      });
     const asData = { hosts: [`app 10.2.0.5 ${heading.toLowerCase()}=${cell}`], warnings: [] };
     expect(read(table + cell, { data_column: [heading] })).toMatchObject(asData);
     expect(read(`Name,Address,data:${heading}\napp,10.2.0.5,${cell}`)).toMatchObject(asData);
   },
 );
+
+test('a column that is in use cannot be ignored', () => {
+  const table = 'Name,IP,Zone\napp,10.2.0.5,a';
+  for (const heading of ['Name', 'IP', 'Zone'])
+    expect(() => read(table, { data_column: ['Zone'], ignore_column: [heading] })).toThrow(
+      `can't ignore "${heading}"`,
+    );
+});
+
+test('a tenant that is part of the names need not be stored', () => {
+  const flags = { name_prefix_column: ['Tenant'], data_column: ['Role'] };
+  expect(read('Name,IP,Tenant,Role\napp,10.2.0.5,ann,db', flags).hosts).toEqual(['ann-app 10.2.0.5 role=db']);
+});
 
 test('headings that only resemble those of secrets are accepted', () => {
   const headings = ['Bypass', 'PCI passthrough', 'GPU pass-through', 'SSH key', 'Secretary', 'power_type'];

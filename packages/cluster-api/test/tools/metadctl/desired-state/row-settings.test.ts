@@ -70,7 +70,7 @@ test('without the flags, tenants and networks are refused, and the others stay d
     '--mac-column "MAC Address"',
     '--cloud-init-column "User data"',
   ]);
-  expect(read(table, { data_column: ['Tenant'] }).warnings).toEqual([]);
+  expect(read(table, { data_column: ['Tenant', 'Network'] }).warnings).toEqual([]);
 });
 
 test.for<[string, InputFlags]>([
@@ -149,7 +149,7 @@ test.for<[string, string, InputFlags?]>([
   ['a,10.0.0.5,,,,link', 'inside the folder that contains the table'],
   [`a,,${MAC},,,\nb,,${MAC.replaceAll(':', '-')},,,`, `the address ${MAC} is also in line 2`],
   ['a,10.0.0.5,,,,boot\na,10.0.0.6,,,,boot/web.yaml', 'two machines'],
-  ['a,10.0.0.5,,,red,\nb,10.0.0.5,,,blue,', 'add --network-column "Network"', { data_column: ['none'] }],
+  ['a,10.0.0.5,,,red,\nb,10.0.0.5,,,blue,', 'add --network-column "Network"', { ignore_column: ['Network'] }],
 ])('%j is refused', ([rows, message, flags]) => {
   expect(() => read(HEADER + rows, flags)).toThrow(message);
 });

@@ -50,22 +50,20 @@ export function* setRules(
   return ok({ type: 'setRules', rules: [...ruleSets] });
 }
 
-/**
- * Returns the command that deletes the rules of these clients. Names that are not IP addresses are ignored, as they
- * have no rules.
- */
+/** Returns the command that deletes the rules of these clients. Empty names are skipped, as in `?hosts=`. */
 export function* deleteRules(
   names: readonly string[],
   steps: StepMeter,
   network: NamedNetwork = null,
-): Steps<RuleCommand> {
+): Steps<Checked<RuleCommand>> {
   const clients = new Set<string>();
   for (const name of names) {
     const client = clientIn(network, name.trim());
     if (client !== null) clients.add(client);
+    else if (name.trim() !== '') return refuse(notAClient(network, name.trim()));
     if (steps.shouldYieldAfter(1, name.length)) yield;
   }
-  return { type: 'deleteRules', hosts: [...clients] };
+  return ok({ type: 'deleteRules', hosts: [...clients] });
 }
 
 /**

@@ -1,9 +1,10 @@
 import type { ContentCommand, Leaf, TreeName } from '@metad/kv-store';
-import { joinPath, ROOT } from '@metad/kv-store/internal';
+import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import type { PathLimits } from '../../http/target.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
+import { notAClient } from './named-network.ts';
 import type { WriteSize } from './write-size.ts';
 
 /**
@@ -54,7 +55,7 @@ export function* writeTree(
   return ok(lists.length === 0 ? [merge] : [{ type: 'delete', tree, paths: lists, onlyLists: true }, merge]);
 }
 
-/** Returns the command that deletes a path, or with `names` only these children. Unknown names are ignored. */
+/** Returns the command that deletes a path, or with `names` only these children. Missing names are ignored. */
 export function* deleteFromTree(
   kind: TreeKind,
   deleted: { readonly path: string; readonly names: readonly string[] | null },
@@ -66,14 +67,16 @@ export function* deleteFromTree(
   }
   const stored = kind.locate(path);
   const { tree } = kind;
-  if (stored === null || names === null)
-    return ok({ type: 'delete', tree, paths: stored === null ? [] : [stored] });
+  // Only the mappings have impossible names: each child of their root is a client.
+  if (stored === null) return refuse(notAClient(null, segmentsOf(path)[0] ?? ''));
+  if (names === null) return ok({ type: 'delete', tree, paths: [stored] });
   // For the root of the mappings, `stored` is a path that stands for all clients of one network. The clients themselves
   // are stored directly below the root, not below `stored`.
   const parent = path === ROOT ? ROOT : stored;
   const paths = new Set<string>();
   for (const name of names) {
     const child = kind.childName(parent, name);
+    if (child === null && name.trim() !== '') return refuse(notAClient(null, name.trim()));
     if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(parent, `/${child}`));
     const excess = size.addName(stored.length + name.length);
     if (excess !== null) return refuse(excess);

@@ -100,7 +100,7 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
     const network = readNetwork(c, hosts);
     if (network.type === 'problem') return respond(c, network.problem);
     const operation = await inTurns(deleteRules(hosts, new StepMeter(), network.value));
-    const plan = planOf(operation, c.req.valid('header'));
+    const plan = operation.type === 'ok' ? planOf(operation.value, c.req.valid('header')) : operation;
     return plan.type === 'ok' ? write(c, plan.value, parts) : respond(c, plan.problem);
   });
 }

@@ -25,7 +25,6 @@ describe('the mappings of networks', () => {
     ['DELETE /v1/mapping?subs=10.0.0.5@red', undefined, [BARE, {}, BLUE]],
     ['DELETE /v1/mapping?subs=10.0.0.5&network=red', undefined, [BARE, {}, BLUE]],
     ['DELETE /v1/mapping/::ffff:10.0.0.5@red', undefined, [BARE, {}, BLUE]],
-    ['DELETE /v1/mapping/@red', undefined, [BARE, RED, BLUE]],
     ['POST /v1/mapping', { '10.0.0.5@red': { n: '/n' } }, [{}, { '10.0.0.5@red': { n: '/n' } }, BLUE]],
     ['POST /v1/mapping', {}, [{}, RED, BLUE]],
     ['POST /v1/mapping?network=red', { '::1': { n: '/n' } }, [BARE, { '::1@red': { n: '/n' } }, BLUE]],
@@ -38,6 +37,7 @@ describe('the mappings of networks', () => {
   });
 
   test.each([
+    ['DELETE /v1/mapping/@red', undefined, '"@red" is not an IP address with a network'],
     ['DELETE /v1/mapping?network=', undefined, 'network: the value is empty'],
     ['DELETE /v1/mapping?network=Red', undefined, 'not "Red"'],
     ['DELETE /v1/data?network=red', undefined, 'no parameter "network"'],

@@ -263,6 +263,7 @@ describe('batch', () => {
     [{ do: [{ put: '/v1/rule', value: { '10.1.0.1': [{ path: '/', mode: 7 }] } }] }, /do\[0\].*mode/],
     [{ do: [{ delete: '/v1/data/a', subs: ['b/c'] }] }, /do\[0\].*subs/],
     [{ do: [write, { delete: '/v1/rule' }] }, /do\[1\].*specify the clients/],
+    [{ do: [write, { delete: '/v1/rule', hosts: ['web-1'] }] }, /do\[1\].*web-1.*not an IP address/],
     [{ do: [{ ...write, subs: ['b'] }] }, /do\[0\].*subs/],
     [{ do: [{ ...write, hosts: ['b'] }] }, /do\[0\].*hosts/],
     [{ if: [{ path: '/a' }], do: [write] }, /if\[0\].*exactly one/],
