@@ -52,7 +52,8 @@ function previousVersionText(query: URLSearchParams): string | null {
 }
 
 /** Names that other APIs, or our own responses, use for a version, and misspellings of `prev_version`. */
-const VERSION_NAME = /version|index|cursor|revision|^prev?[_-]|^(?:v|ver|rev|since|after|from|etag|base|last_event_id)$/i;
+const VERSION_NAME =
+  /version|index|cursor|revision|^prev?[_-]|^(?:v|ver|rev|since|after|from|etag|base|last_event_id)$/i;
 
 /** Returns the name of a parameter that seems to specify a version, but from which a long poll cannot wait; or null. */
 export function findIgnoredVersion(query: URLSearchParams): string | null {
