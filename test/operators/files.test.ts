@@ -188,6 +188,15 @@ test('the plan shows the names that it makes', async () => {
   expect(await site.must(apply)).toBe('Nothing to change.\n');
 });
 
+test('a column of networks is dropped only on request', async () => {
+  const site = await InProcessSite.open();
+  const apply = `apply ${tableOf(site, 'VM,IP,Network,Role\ndb,10.2.0.5,red,sql\n')} --data-column Role --yes`;
+  expect(await site.run(apply)).toMatchObject({ code: 1 });
+  expect((await site.manage('/v1/hosts')).hosts).toEqual([]);
+  await site.must(`${apply} --ignore-column Network`);
+  expect(await site.read('10.2.0.5', '/self/node/role')).toBe('sql');
+});
+
 test('two tenants load inventories with the same addresses', async () => {
   const site = await InProcessSite.open();
   for (const network of ['red', 'blue'])

@@ -49,6 +49,16 @@ test.for<[number, string, object[]]>([
   expect(await node.secret(viaNeutron('b'))).toBe('blue');
 });
 
+test('an instance id that was just freed through another node can be reused', async () => {
+  const node = await openNode();
+  vi.spyOn(node.replica, 'readBarrier').mockImplementationOnce(async () => {
+    await node.write('DELETE', '/v1/hosts/blue');
+    return node.replica.barrier;
+  });
+  await node.register('next', '10.0.0.7@blue', { instanceId: 'b' });
+  expect(await node.secret(viaNeutron('b'))).toBe('next');
+});
+
 test('hosts that already share an instance id can be edited and separated', async () => {
   const node = await openNode();
   await addClone(node);
