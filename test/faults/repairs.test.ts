@@ -167,9 +167,9 @@ describe('three voters', () => {
     expect(await metadctlOk('backups', folder)).toMatch(
       /\.gz\n.*\.gz +unconfirmed\n.*\.gz +newest, unconfirmed\n$/,
     );
-    expect(await metadctlOk('restore', folder, '--data_dir', cluster.scratch('restored'))).toContain(
-      `to use the last confirmed backup, specify ${confirmed.location}`,
-    );
+    const refusal = await metadctl('restore', folder, '--data_dir', cluster.scratch('restored'));
+    expect(refusal).toEqual({ code: 1, output: expect.stringContaining('the newest backup is unconfirmed') });
+    expect(refusal.output).toContain(confirmed.location);
     await cluster.start(3, ...FLAGS);
     await waitUntil(
       async () => (await cluster.client([2]).cluster.compare()).result === 'outvoted',
