@@ -40,6 +40,12 @@ async function formWithHosts(cluster: Cluster, size: number, ...flags: string[])
   await cluster.converged();
 }
 
+function edit(file: string, sql: string): void {
+  const db = new Database(file);
+  expect(db.prepare(sql).run(), sql).toMatchObject({ changes: 1 });
+  db.close();
+}
+
 type Outcome = 'right' | 'refused' | 'absent' | 'wrong';
 
 /** Whether `part` is `whole` without some of its values. */
@@ -199,10 +205,27 @@ describe(`a single node, seed ${SEED}`, () => {
     expect((await run('check', 'data')).code).toBe(0);
   });
 
+  const userData = Buffer.from('#cloud-config\nhostname: web-0\n').toString('base64');
+  test.for([
+    ['boot file', (file: string) => replaceBytes(file, userData, `J${userData.slice(1)}`)],
+    ['rules', (file: string) => edit(file, `UPDATE rules SET rules = '[["/",1]]' WHERE host = '${GUEST}'`)],
+    ['mapping', (file: string) => edit(file, `UPDATE mapping SET value = '/' WHERE path = '/${GUEST}/node'`)],
+  ] as const)('it survives the reads of a guest with a damaged row: %s', async ([, change]) => {
+    change(await reset());
+    await cluster.start(1, ...FLAGS);
+    for (const path of ['/latest/user-data', '/self/node/key-0', '/self?wait=true&prev_version=1']) {
+      const { status, headers } = await cluster.metadata(1, path, GUEST);
+      expect([status, headers['x-metad-error']], path).toEqual([503, 'damaged']);
+    }
+    expect((await cluster.manage(1, 'GET', '/metrics')).status).toBe(200);
+    expect((await run('check', 'data')).code).toBe(1);
+    expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt/m);
+    expect(json(await cluster.metadata(1, '/self/site/dns', '10.1.0.2'))).toBe(RIGHT);
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+  });
+
   test('a consistency check, a backup and verify find a lost row', async () => {
-    const db = new Database(await reset());
-    db.prepare("DELETE FROM data WHERE path = '/site/ntp'").run();
-    db.close();
+    edit(await reset(), "DELETE FROM data WHERE path = '/site/ntp'");
     const lost = { code: expect.toBeOneOf([1, 5]), output: expect.stringContaining('rows may be missing') };
     expect(await metadctl('verify', cluster.node(1).dataDir)).toEqual(lost);
     await cluster.start(1, ...FLAGS);

@@ -11,7 +11,7 @@ import type { NodeConfig } from '../config/node-config.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { startChecksumMigration } from '../node/integrity/checksum-migration.ts';
-import { mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
+import { isReadDamage, mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { IdentityError } from '../node/membership/identity.ts';
 import { withLearnerId } from '../node/membership/learner-files.ts';
@@ -242,7 +242,10 @@ export class Daemon {
         sampleExpiries(sample, this.#credentials.tls);
         // These metrics are read from the state. If a damaged row makes that throw, the other metrics must still be
         // served, because they report the damage.
-        await clusterApi.sampleExpiriesAndBackup(sample).catch((error: unknown) => node.fail(error));
+        await clusterApi.sampleExpiriesAndBackup(sample).catch((error: unknown) => {
+          if (!isReadDamage(error)) node.fail(error);
+          else if (!dataChecks.survives(error, 'other')) dataChecks.noteDoubt();
+        });
         return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,

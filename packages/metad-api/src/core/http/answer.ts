@@ -1,5 +1,5 @@
 import type { Version } from '@metad/kv-store';
-import { VERSION_HEADER } from './headers.ts';
+import { ERROR_HEADER, VERSION_HEADER } from './headers.ts';
 import { CONTENT_TYPE, type Form } from './negotiate.ts';
 import { STATUS_OF } from './problem.ts';
 
@@ -142,3 +142,12 @@ export const CONNECTION_RESET: Answer = {
   version: null,
   headers: NO_HEADERS,
 };
+
+/** Whether the request has failed in a way after which the state may be unreadable. */
+export function reportsFault(answer: Answer): boolean {
+  return (
+    answer === CONNECTION_RESET ||
+    answer.status === STATUS_OF.internal ||
+    answer.headers[ERROR_HEADER] === 'damaged'
+  );
+}

@@ -1,6 +1,6 @@
 import { describeRefusal } from '../../client/not-enrolled.ts';
 import { withItem, withoutItem } from '../../core/compact-set.ts';
-import { type Answer, CONNECTION_RESET } from '../../core/http/answer.ts';
+import { type Answer, reportsFault } from '../../core/http/answer.ts';
 import type { ApiRequest } from '../../core/http/api-request.ts';
 import { readEtags } from '../../core/http/etag.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
@@ -120,8 +120,7 @@ export class Recorder implements RequestRecorder {
     // Proxies request this path for their health checks.
     if (path === FAVICON) return null;
     const version = answer.version ?? this.#parts.feed.version;
-    // After an internal error or a reset connection, the state may be unreadable.
-    const isFault = status === STATUS_OF.internal || answer === CONNECTION_RESET;
+    const isFault = reportsFault(answer);
     const name = this.#nameOf(tracked);
     const record = isFault ? (this.#log.peek(name) ?? null) : this.#log.recordFor(name);
     const kind = tracked.entry === undefined ? 'read' : 'wait';

@@ -60,7 +60,11 @@ function run<In, Out>(listener: (request: In, response: Out) => void, request: I
  * errors anywhere. The caller then decides whether the process must exit.
  */
 export function failRequest(error: unknown): boolean {
-  if (error instanceof StoreError || error instanceof AssertionError) return false;
+  return !(error instanceof StoreError || error instanceof AssertionError) && closeRequest();
+}
+
+/** Closes the connection or the stream of the current request. Returns false outside of requests. */
+export function closeRequest(): boolean {
   const socket = connections.getStore();
   socket?.destroy();
   return socket !== undefined;

@@ -311,7 +311,8 @@ export class HttpThreadHandle {
   /** A node that no other voter can repair keeps serving its intact rows. Its next consistency check reports the damage. */
   #takeReadDamage({ file, message }: Extract<ToConsensus, { type: 'readDamage' }>): void {
     const error = new StoreError('damaged', message, { damagedFile: file });
-    if (!this.#service.survives(error, file)) this.#service.onFailedRequest();
+    if (this.#pendingServe !== null) this.#pendingServe.failed(error);
+    else if (!this.#service.survives(error, file)) this.#service.onFailedRequest();
   }
 
   async #sendMetrics(id: number): Promise<void> {

@@ -11,7 +11,7 @@ import { gatewayAddressOf } from '../../config/manage-address.ts';
 import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
-import { mayComeFrom } from '../../node/integrity/errors.ts';
+import { isReadDamage, mayComeFrom } from '../../node/integrity/errors.ts';
 import { Signer } from '../../node/signing/signer.ts';
 import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
@@ -25,7 +25,7 @@ import { MONITOR, onlyMonitoring } from '../ports/learner-port.ts';
 import { listen, type PortOptions } from '../ports/listener.ts';
 import { HttpMetrics } from '../ports/metrics.ts';
 import { answerStarting, type OnMalformed, resetWhileStarting } from '../ports/refusals.ts';
-import { failRequest, outsideRequest } from '../ports/request-scope.ts';
+import { closeRequest, failRequest, outsideRequest } from '../ports/request-scope.ts';
 import type { ServerPort } from '../ports/server-port.ts';
 import { AppliedVersion } from './applied-version.ts';
 import { cacheMetrics } from './cache-metrics.ts';
@@ -79,6 +79,8 @@ interface Service {
   readonly serveStream: MetadApps['serveStream'];
   readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
+  /** Handles the error of a request or of another read, which leaves nothing half done. */
+  readonly onError: (error: unknown) => void;
   readonly report: (error: unknown) => void;
 }
 
@@ -89,8 +91,15 @@ async function run(data: WorkerData): Promise<void> {
   const post = (message: ToConsensus) => channel.postMessage(message);
   let service: Service | null = null;
   const { metadata, manage } = config.limits.connections;
-  const accountOf = (address: string, network?: string) =>
-    service?.accounts.ofConnection(address, network) ?? budgetAccountAt(address);
+  const accountOf = (address: string, network?: string) => {
+    try {
+      return service?.accounts.ofConnection(address, network) ?? budgetAccountAt(address);
+    } catch (error) {
+      // The connection is accepted, so that its request gets status 503 and reports the damage.
+      if (isReadDamage(error)) return budgetAccountAt(address);
+      throw error;
+    }
+  };
   const ports: Ports = {
     open: { metadata: [], manage: [] },
     connections: { metadata: new Connections(metadata, accountOf), manage: new Connections(manage) },
@@ -111,6 +120,7 @@ async function run(data: WorkerData): Promise<void> {
   // exceptions.
   const handleException = (error: unknown): void => {
     if (failRequest(error)) logger.error({ err: error }, 'a request failed');
+    else if (service !== null && isReadDamage(error) && closeRequest()) service.onError(error);
     else if (service !== null) service.report(error);
     else post(faultOf(error, undefined));
   };
@@ -251,7 +261,7 @@ function serveNode(
     openFile = batch.stateFile ?? openFile;
   });
   const onError = (err: unknown, requestId?: string): void => {
-    const file = requestId && err instanceof StoreError && err.code === 'damaged' && err.damagedFile;
+    const file = isReadDamage(err) && err.damagedFile;
     if (!file && err instanceof StoreError && !isFull(err)) report(err);
     else {
       logger.error({ err, requestId }, 'a request failed');
@@ -328,6 +338,7 @@ function serveNode(
     },
     noteMalformed: apps.noteMalformed,
     receive: (message) => replica.receive(message),
+    onError,
     report,
   };
 }

@@ -84,7 +84,7 @@ export type ToConsensus =
    * started to.
    */
   | { readonly type: 'suspect'; readonly file: string; readonly message: string; readonly isCorrupt: boolean }
-  /** A request has failed because this state file is damaged. The thread has logged the error, and keeps serving. */
+  /** A read has failed because this state file is damaged. The thread has logged the error, and keeps serving. */
   | { readonly type: 'readDamage'; readonly file: string; readonly message: string }
   /** A request has failed with an unexpected error, which the thread has logged. */
   | { readonly type: 'requestFailed' };

@@ -1,7 +1,7 @@
 import { networkNameOf } from '@metad/kv-store/internal';
-import { type Answer, CONNECTION_RESET, withFields } from '../../../core/http/answer.ts';
+import { type Answer, CONNECTION_RESET, reportsFault, withFields } from '../../../core/http/answer.ts';
 import type { EventSink, ResponseWriter, Sender } from '../../../core/http/api-request.ts';
-import { ERROR_HEADER, UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
+import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
 import { STATUS_OF } from '../../../core/http/problem.ts';
 import type { Caller } from '../../../core/view/caller.ts';
 import {
@@ -62,11 +62,7 @@ export class ConfirmingWriter implements ResponseWriter {
     if (this.#isAnswered) return;
     // A reset and a fault show no data, so they need no check of the key. That check reads the state, which may be
     // unreadable now.
-    const isFault =
-      answer === CONNECTION_RESET ||
-      answer.status === STATUS_OF.internal ||
-      answer.headers[ERROR_HEADER] === 'damaged';
-    const fields = isFault ? confirmationOf(this.#request, null) : this.#confirm(answer);
+    const fields = reportsFault(answer) ? confirmationOf(this.#request, null) : this.#confirm(answer);
     this.#writer.answer(fields === null ? CONNECTION_RESET : withFields(answer, fields), requestId);
     this.#isAnswered = true;
   }
