@@ -77,13 +77,14 @@ describe('a single node with a damaged index', () => {
   const cluster = useCluster();
   const run = (...words: string[]) => metadctl(...words, ...cluster.endpoints(1));
   const read = (headers = {}) => cluster.metadata(1, '/values/key-1499', '10.0.0.9', headers);
-  let folder = '';
+  let [folder, etag] = ['', ''];
 
   beforeAll(async () => {
     await formWithValues(cluster, 1);
     await cluster.manage(1, 'PUT', '/v1/rule', { '10.0.0.9': [{ path: '/', mode: 1 }] });
     folder = cluster.scratch('backups');
     await metadctlOk('backup', folder, ...cluster.endpoints(1));
+    etag = (await cluster.metadata(1, '/values', '10.0.0.9')).headers.etag ?? expect.unreachable();
     await cluster.stop(1);
     inIndex(stateFileOf(cluster, 1), random);
     await cluster.start(1, ...FLAGS);
@@ -103,7 +104,7 @@ describe('a single node with a damaged index', () => {
 
   test('the runbook saves every value and the cluster, and a guest reads again', async () => {
     await cluster.write(1, 'late', 'write');
-    const { headers } = await cluster.metadata(1, '/values', '10.0.0.9');
+    expect((await read()).status).toBe(503);
     const id = (await statusOf(cluster, 1)).cluster;
     await cluster.stop(1);
     const [block = ''] = commandsIn('docs/operations/incidents.md', '## A corrupt state');
@@ -115,7 +116,7 @@ describe('a single node with a damaged index', () => {
     await cluster.start(1, ...FLAGS);
     const again = await waitUntil(async () => {
       const reply = await cluster.metadata(1, '/values', '10.0.0.9', {
-        'If-None-Match': String(headers.etag),
+        'If-None-Match': etag,
       });
       return reply.status === 200 && reply;
     }, 'a new version');

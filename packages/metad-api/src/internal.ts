@@ -93,7 +93,7 @@ export {
   type SchemaOf,
   type ShapeOf,
 } from './core/routing/schemas.ts';
-export { NOT_SERVING, servingOf } from './core/serving.ts';
+export { LACKS_ROWS, NOT_SERVING, servingOf } from './core/serving.ts';
 // Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';

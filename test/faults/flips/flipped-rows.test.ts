@@ -8,7 +8,15 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { isLong, SEED } from '../../effort.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { compareThrough } from '../../harness/comparison.ts';
-import { compareAll, damage, repaired, replaceBytes, stateFileOf, verdictsOf } from '../../harness/disks.ts';
+import {
+  compareAll,
+  damage,
+  repaired,
+  replaceBytes,
+  stateFileOf,
+  untilWaiting,
+  verdictsOf,
+} from '../../harness/disks.ts';
 import { json, type Reply } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { Database } from '../../harness/sqlite.ts';
@@ -222,6 +230,40 @@ describe(`a single node, seed ${SEED}`, () => {
     expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt/m);
     expect(json(await cluster.metadata(1, '/self/site/dns', '10.1.0.2'))).toBe(RIGHT);
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+  });
+
+  test('it refuses guests once it knows of a lost row, until it is salvaged', async () => {
+    const file = await reset();
+    edit(file, `DELETE FROM rules WHERE host = '${GUEST}'`);
+    await cluster.start(1, ...FLAGS);
+    const { headers } = await cluster.metadata(1, '/self', '10.1.0.2');
+    const query = `wait=true&prev_version=${headers['x-metad-version']}`;
+    const longPoll = cluster.metadata(1, `/self?${query}`, '10.1.0.2');
+    await untilWaiting(cluster, 1, 1);
+    expect((await run('check', 'data')).code).toBe(1);
+    const ready = await waitUntil(async () => {
+      const reply = await cluster.manage(1, 'GET', '/ready');
+      return reply.status === 503 && reply;
+    }, 'the node to fail /ready');
+    expect(ready.text).toMatch(/refuses guests.*A corrupt state/);
+    expect((await cluster.manage(1, 'GET', '/current')).status).toBe(503);
+    await cluster.client().data.merge('/site', { late: 'write' });
+    const reads = ['/self', '/latest/user-data'].map((path) => cluster.metadata(1, path, GUEST));
+    const stream = cluster.metadata(1, '/self', GUEST, { Accept: 'text/event-stream' });
+    for (const reply of await Promise.all([...reads, stream, longPoll]))
+      expect([reply.status, reply.headers['x-metad-error']]).toEqual([503, 'damaged']);
+    expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt.*\n.*"A corrupt state"/m);
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+
+    const salvaged = join(cluster.scratch('salvage-of-lost-row'), 'salvaged.backup');
+    expect(await metadctlOk('backup', salvaged, '--from-state', file, '--salvage')).toContain(
+      'may be missing',
+    );
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
+    copyFileSync(salvaged, file);
+    await cluster.start(1, ...FLAGS);
+    expect((await run('check', 'data')).code).toBe(0);
+    expect(json(await cluster.metadata(1, '/self/site/late', '10.1.0.2'))).toBe('write');
   });
 
   test('a consistency check, a backup and verify find a lost row', async () => {

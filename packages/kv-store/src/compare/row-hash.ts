@@ -1,6 +1,6 @@
 import { createHash, type Hash, hash } from 'node:crypto';
 import Database from 'better-sqlite3';
-import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
+import { findChecksumFaults } from '../apply/checksums/row-checksums.ts';
 import {
   checksumOfPosition,
   decodePosition,
@@ -17,8 +17,11 @@ import { type ComparedTable, comparedTables } from './compared-tables.ts';
 export type RowHash =
   /** `hash` is a SHA-256 in hex. It is equal on all healthy nodes at one index of the log. */
   | { readonly type: 'hashed'; readonly hash: string }
-  /** The file is corrupt. `reason` quotes no stored value. */
-  | { readonly type: 'damaged'; readonly reason: string };
+  /**
+   * The file is corrupt. `reason` quotes no stored value. With `hasAllRows`, the only damage is in rows that fail their
+   * own checksums. Otherwise rows may be lost, or hidden from lookups.
+   */
+  | { readonly type: 'damaged'; readonly reason: string; readonly hasAllRows?: true };
 
 // Nodes of two releases compare their hashes, so these two numbers must not change. Together they limit the memory that
 // a chunk needs.
@@ -47,7 +50,7 @@ export function hashState(file: string, onPinned: () => void = () => undefined):
       db.exec('BEGIN; SELECT 1 FROM sqlite_schema LIMIT 1');
       onPinned();
       const reason = findDamage(db);
-      return reason === null ? hashRows(db) : { type: 'damaged', reason };
+      return reason === null ? (checkRows(db) ?? hashRows(db)) : { type: 'damaged', reason };
     } catch (error) {
       if (!(error instanceof Database.SqliteError && CONTENT_ERROR.test(error.code))) throw error;
       // The message may quote bytes of the file.
@@ -66,7 +69,14 @@ function findDamage(db: Database.Database): string | null {
     header('user_version') !== STATE_FORMAT.version
   )
     return 'its SQLite header does not identify it as a metad state database';
-  return findSchemaDamage(db, STATE_FORMAT) ?? findPageDamage(db) ?? findChecksumDamage(db);
+  return findSchemaDamage(db, STATE_FORMAT) ?? findPageDamage(db);
+}
+
+function checkRows(db: Database.Database): RowHash | null {
+  const faults = [...findChecksumFaults(db)];
+  if (faults[0] === undefined) return null;
+  const hasAllRows = faults.every(({ key }) => key !== undefined);
+  return { type: 'damaged', reason: faults[0].reason, ...(hasAllRows && { hasAllRows }) };
 }
 
 function hashRows(db: Database.Database): RowHash {

@@ -206,7 +206,7 @@ test('a damaged index, schema or position and a short file are damage, and the r
   ];
   for (const [i, one] of damaged.entries()) {
     writeFileSync(file, one);
-    expect(hashState(file), `case ${i}`).toEqual({
+    expect(hashState(file), `case ${i}`).toMatchObject({
       type: 'damaged',
       reason: expect.not.stringMatching(/secre|hush/),
     });

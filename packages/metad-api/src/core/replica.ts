@@ -117,6 +117,8 @@ export interface ReplicaStatus {
   readonly stateLock?: string | null;
   /** Why this node considers its state damaged, and is waiting for a repair. Null or absent if the state is intact. */
   readonly damage?: string | null;
+  /** Whether rows of the state are lost or hidden. The node then refuses guests, whose rules may be missing. */
+  readonly lacksRows?: boolean;
   /** Why this running node must not serve requests. Null or absent if it may. */
   readonly quarantine?: string | null;
   /** The DNS names in the addresses of the members, in lower case. */

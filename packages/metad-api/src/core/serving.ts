@@ -42,3 +42,7 @@ export const NOT_SERVING = {
   noCluster: 'this node has not caught up yet',
   catchingUp: 'this node has not caught up yet',
 } as const;
+
+/** The message for the operator of a node with `ReplicaStatus.lacksRows`. */
+export const LACKS_ROWS =
+  'this node refuses guests, because its state database is corrupt and rows may be missing; follow "A corrupt state" in docs/operations/incidents.md';

@@ -202,7 +202,8 @@ test('a consistency check, a copy and a verification find a changed or a lost ro
       sealSnapshot(backup, { cluster: null });
       expect(() => verifyBackup(backup), damage).toThrow(reason);
       edit(stateFile, damage);
-      expect(hashState(stateFile), damage).toEqual({ type: 'damaged', reason });
+      const hasAllRows = damage.startsWith('UPDATE') || undefined;
+      expect(hashState(stateFile), damage).toEqual({ type: 'damaged', reason, hasAllRows });
       expect(() => buildSnapshot({ stateFile, to: newFile(), cluster: null }), damage).toThrow(reason);
       expect(() => open(stateFile).checkPages(), damage).toThrow(reason);
     }

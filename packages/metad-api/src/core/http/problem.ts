@@ -72,7 +72,7 @@ export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The connec
 /** For a bug or a fault. The details go to the log, not to the client. */
 export const INTERNAL_ERROR: Problem = { reason: 'internal', message: 'Internal error' };
 
-const DAMAGED: Problem = {
+export const DAMAGED: Problem = {
   reason: 'damaged',
   message: "this node's copy of the data is damaged; send the request to another node",
 };

@@ -53,9 +53,14 @@ export class StaleGuard {
     );
   }
 
-  /** Holds the request if this node must first confirm that it is current. This code runs for every read. */
+  /**
+   * Holds the request if this node must first confirm that it is current, and refuses it if the node has lost rows. This
+   * code runs for every read.
+   */
   check(request: ApiRequest, caller: Caller): FreshnessResult {
-    const { staleness, servesStale, isKnownMachine } = this.#parts;
+    const { freshness, staleness, servesStale, isKnownMachine } = this.#parts;
+    const damage = freshness.findLostRows();
+    if (damage !== null) return damage;
     const { client, via } = caller;
     // A connection has one machine at its other end, unless that is a proxy. The next owner opens a new connection.
     const socket: (Socket & { [WAS_SERVED]?: true }) | null = via === 'connection' ? request.socket : null;

@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
-import { notReached, type Problem, unavailable } from '../http/problem.ts';
+import { DAMAGED, notReached, type Problem, unavailable } from '../http/problem.ts';
 import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
 import type { Replica, ReplicaStatus } from '../replica.ts';
@@ -104,6 +104,11 @@ export class Freshness {
     return reason === 'damaged' || reason === 'quarantined';
   }
 
+  /** Returns the refusal for all guests if rows are lost or hidden, because access rules may be among them. */
+  findLostRows(): Problem | null {
+    return this.#replica.status().lacksRows ? DAMAGED : null;
+  }
+
   /** Whether clients should go to another node. */
   get isStopping(): boolean {
     return this.#replica.status().isStopping === true;
@@ -197,7 +202,7 @@ export class Freshness {
     return () =>
       this.isStale && this.#clock.now() >= staleUntil
         ? STALE
-        : this.ensureLag(this.#lagLimitMs(client, maxLagMs));
+        : (this.findLostRows() ?? this.ensureLag(this.#lagLimitMs(client, maxLagMs)));
   }
 
   /**

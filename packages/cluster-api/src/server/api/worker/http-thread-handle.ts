@@ -388,6 +388,7 @@ function replicaStatus(served: ServedNode): ReplicaStatus {
     waitsFor,
     lackOfRoom: lackOfSpace,
     stateLock: node.state.stateLock,
+    lacksRows: node.state.lacksRows === true,
     damage,
     quarantine,
     memberHosts,

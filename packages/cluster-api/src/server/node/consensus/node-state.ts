@@ -1,5 +1,5 @@
 import type { BarrierOutcome } from '@metad/metad-api';
-import { NOT_SERVING, servingOf } from '@metad/metad-api/internal';
+import { LACKS_ROWS, NOT_SERVING, servingOf } from '@metad/metad-api/internal';
 import {
   compareLogId,
   type LogId,
@@ -43,6 +43,8 @@ export interface NodeState {
   readonly stateLock: string | null;
   /** Why this node has set its state aside. It votes and appends, but serves nothing until it is repaired. */
   readonly damage: string | null;
+  /** Whether rows are lost or hidden, and no repair is in sight. The node refuses guests, whose rules may be missing. */
+  readonly lacksRows?: boolean;
   /** Why this node takes no part in the cluster any more. null: it takes part. */
   readonly quarantine: string | null;
 }
@@ -184,6 +186,10 @@ export class StateTracker {
     this.#change({ damage, caughtUp: false, showsLastState: false });
   }
 
+  setLacksRows(lacksRows: boolean): void {
+    this.#change({ lacksRows });
+  }
+
   quarantine(reason: string): void {
     this.#change({ leader: null, caughtUp: false, showsLastState: false, quarantine: reason });
   }
@@ -243,6 +249,8 @@ function describeChange(last: NodeState, next: NodeState): string {
     return next.damage === null
       ? 'the state database of this node is intact again'
       : 'this node has a damaged state database and serves nothing until it is repaired';
+  if (last.lacksRows !== next.lacksRows)
+    return next.lacksRows ? LACKS_ROWS : 'this node no longer refuses guests because of missing rows';
   if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node now belongs to a cluster';
   if (obstacleOf(next) !== null && obstacleOf(last) === null)
     return `this node cannot store new writes and falls behind: ${obstacleOf(next)}`;

@@ -234,6 +234,11 @@ export class Node {
     this.#state.waitFor(reason);
   }
 
+  /** See {@link NodeState.lacksRows}. */
+  setLacksRows(lacksRows: boolean): void {
+    this.#state.setLacksRows(lacksRows);
+  }
+
   /** Stops the loop. Pending calls get the outcome `unknown`. The store stays open, and its owner closes it. */
   stop(): void {
     if (this.isStopped) return;

@@ -33,7 +33,7 @@ export interface ComparisonsOptions {
   readonly runtime: Runtime;
   readonly node: Pick<
     Node,
-    'id' | 'state' | 'status' | 'propose' | 'onApplied' | 'onState' | 'isStopped' | 'fail'
+    'id' | 'state' | 'status' | 'propose' | 'onApplied' | 'onState' | 'isStopped' | 'fail' | 'setLacksRows'
   >;
   readonly store: Pick<Store, 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf' | 'setDisputed'> & {
     readonly state: Pick<StateMachine, 'applied' | 'membership' | 'featureLevel' | 'beforeComparison'>;
@@ -77,6 +77,8 @@ export class Comparisons {
   #ownReport: RowReport | null = null;
   /** SQLite's finding, if this node has reported `CORRUPT`. */
   #corruption: string | null = null;
+  /** Whether that finding means that rows may be lost or hidden. */
+  #lacksRows = false;
   /** The newest report of each peer. It may arrive before this node has applied the entry. */
   readonly #peerReports = new Map<NodeId, RowReport>();
   readonly #waiters = new Set<Waiter>();
@@ -257,6 +259,7 @@ export class Comparisons {
     const { runtime, hasher } = this.#options;
     this.#round = null;
     this.#decided = null;
+    if (this.#options.node.state.lacksRows) this.#options.node.setLacksRows(false);
     this.#schedule.noteUnchecked(runtime.now());
     void hasher.stop();
     if (this.#options.node.state.damage !== null)
@@ -300,6 +303,8 @@ export class Comparisons {
     const { runtime, node, metrics } = this.#options;
     const { index, startedAt } = round.start;
     this.#corruption = found?.type === 'damaged' ? found.reason : null;
+    this.#lacksRows = found?.type === 'damaged' && !found.hasAllRows;
+    if (found?.type === 'hashed' && node.state.lacksRows) node.setLacksRows(false);
     const hash = found?.type === 'hashed' ? found.hash : CORRUPT;
     round.add(node.id, this.#report(index, found === null ? ABSENT : hash), runtime.now());
     metrics.comparisonSeconds.set((runtime.now() - startedAt) / 1000);
@@ -348,9 +353,10 @@ export class Comparisons {
   }
 
   #noteDispute(round: Round): void {
-    const { store, onCorrupt } = this.#options;
+    const { node, store, onCorrupt } = this.#options;
     store.setDisputed(true);
-    // If the integrity check fails on all voters, the check itself may be wrong, and must not stop them all.
+    if (this.#lacksRows) node.setLacksRows(true);
+    // If the integrity check fails on all voters, the check itself may be wrong, and must not set all states aside.
     if (this.#corruption !== null && round.hasWholeVoter)
       onCorrupt(`its state database is corrupt (${this.#corruption})`, round);
   }

@@ -6,7 +6,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts';
-import { servingOf } from '../../serving.ts';
+import { LACKS_ROWS, servingOf } from '../../serving.ts';
 import type { ManageParts } from '../base/common.ts';
 
 /** Renders the metrics of the node. */
@@ -93,7 +93,7 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
   addRoute(app, route, (c) => {
     const { isStale, isStopping, barrierMs = 0 } = freshness;
     const isSlow = barrierMs > (c.req.valid('query').max_delay_ms ?? Number.POSITIVE_INFINITY);
-    if (!isStale && !isStopping && !isSlow) return respond(c, CURRENT);
+    if (!isStale && !isStopping && !isSlow && !replica.status().lacksRows) return respond(c, CURRENT);
     const reasons = [
       ...(isStale ? ['this node is stale'] : []),
       ...(isSlow
@@ -128,6 +128,7 @@ function reasonsAgainst(replica: Replica): string[] {
     ...(isStopping ? ['this node is stopping'] : []),
     ...(isStuck ? ['the consensus thread is stuck'] : []),
     ...(serving.state === 'unavailable' && serving.detail ? [serving.detail] : []),
+    ...(status.lacksRows ? [LACKS_ROWS] : []),
     ...(obstacle ? [`this node is falling behind: ${obstacle}`] : []),
     ...(hasLeader ? [] : ['no leader is known']),
     ...(serving.state === 'caughtUp' ? [] : ['this node has not caught up']),

@@ -66,7 +66,8 @@ export class Enroller {
   /** Returns null at once for a guest that has its host. Sets `response.notEnrolled`. This is in the path of every read. */
   admit(response: PendingResponse, caller: Caller): FreshnessResult {
     const { client, via } = caller;
-    if (via !== 'gateway' || client === null) return null;
+    // A node that has lost rows may take a host for an unknown VM.
+    if (via !== 'gateway' || client === null || this.#parts.freshness.findLostRows()) return null;
     if (this.#needsHost(caller)) return this.#enroll(response, client);
     if (caller.refusal) this.#explain(response, client, this.#describe(response, client, caller));
     return null;
