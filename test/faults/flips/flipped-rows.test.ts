@@ -286,8 +286,15 @@ describe(`three nodes, seed ${SEED}`, () => {
   });
 
   test('a read of a damaged value is refused, and starts the repair', async () => {
-    await damage(cluster, 3, (file) => replaceBytes(file, RIGHT, WRONG), ...FLAGS);
-    await cluster.ready(3);
+    await cluster.stop(3);
+    replaceBytes(stateFileOf(cluster, 3), RIGHT, WRONG);
+    expect(await metadctl('verify', cluster.node(3).dataDir)).toEqual({
+      code: 1,
+      output: expect.stringMatching(
+        /its checksum; if a quorum .* start this node, which then repairs itself/,
+      ),
+    });
+    await cluster.start(3, ...FLAGS);
     expect((await cluster.metadata(3, '/self/site/dns?consistency=linearizable', GUEST)).status).toBe(503);
     expect((await repaired(cluster, 3)).last_repair?.reason).toContain(
       'table data does not match its checksum',
