@@ -45,6 +45,8 @@ async function formWithHosts(cluster: Cluster, size: number, ...flags: string[])
       mapping: { node: `/nodes/web-${i}`, site: '/site' },
       cloudInit: { 'user-data': `#cloud-config\nhostname: web-${i}\n` },
     });
+  const rules = ['/nodes/web-0', '/site'].map((path) => ({ path, mode: 1 }));
+  expect((await cluster.manage(1, 'PUT', '/v1/rule', { [GUEST]: rules })).status).toBe(200);
   await cluster.converged();
 }
 
