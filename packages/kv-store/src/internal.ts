@@ -99,7 +99,7 @@ export {
   syncFileAsync,
   writeDurably,
 } from './files/durable-file.ts';
-export { isFull, namingFile, REBUILD_ADVICE, unlessFull } from './files/store-error.ts';
+export { isFull, namingFile, unlessFull } from './files/store-error.ts';
 export { markHandled, startWorker } from './files/worker.ts';
 export type { PurgeLimits } from './log/log-writes.ts';
 export {

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type InitialState, type LogId, logIndex } from '@metad/raft-core';
 import type { Version } from './commands/version.ts';
-import { stateFileName, stateGenerations } from './data-directory.ts';
+import { reasonOf, stateFileName, stateGenerations } from './data-directory.ts';
 import { StoreError } from './files/store-error.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
 import { verifyBackup } from './snapshots/snapshot-manifest.ts';
@@ -41,6 +41,20 @@ export function verifyDataDirectory(dataDir: string): DirectoryReport {
       `${dataDir} has no state database; start the node, which rebuilds the database if the Raft log has all entries, and otherwise reports how to recover`,
     );
   }
+  try {
+    return checkFiles(dataDir);
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    const file = (error.cause instanceof StoreError ? error.cause : error).damagedFile;
+    if (file === undefined || !/\bstate(-\d+)?\.db$/.test(file)) throw error;
+    throw new StoreError(error.code, `${reasonOf(error, file)}; ${REPAIR_ADVICE}`, { cause: error });
+  }
+}
+
+const REPAIR_ADVICE =
+  'if a quorum of the voters is intact, start this node, which then repairs itself; otherwise follow "A corrupt state" in docs/operations/incidents.md';
+
+function checkFiles(dataDir: string): DirectoryReport {
   const store = Store.open(dataDir);
   try {
     store.log.checkPages();

@@ -288,6 +288,7 @@ describe(`three nodes, seed ${SEED}`, () => {
   });
 
   test('a read of a damaged value is refused, and starts the repair', async () => {
+    await cluster.converged();
     await cluster.stop(3);
     replaceBytes(stateFileOf(cluster, 3), RIGHT, WRONG);
     expect(await metadctl('verify', cluster.node(3).dataDir)).toEqual({

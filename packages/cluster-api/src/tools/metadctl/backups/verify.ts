@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { StoreError } from '@metad/kv-store';
-import { hashState, REBUILD_ADVICE, verifyBackup, verifyDataDirectory } from '@metad/kv-store/internal';
+import { hashState, verifyBackup, verifyDataDirectory } from '@metad/kv-store/internal';
 import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../../server/for-tools.ts';
@@ -171,9 +171,6 @@ function formatLog({ compacted, lastLog }: InitialState): string {
   return `entries ${compacted.index + 1} to ${lastLog.index}`;
 }
 
-const REPAIR_ADVICE =
-  'if a quorum of the voters is intact, start this node, which then repairs itself; otherwise follow "A corrupt state" in docs/operations/incidents.md';
-
 function readDirectory(path: string): ReturnType<typeof verifyDataDirectory> {
   try {
     // The files of a quarantined node may be intact, but their data differs from that of the other nodes.
@@ -181,8 +178,6 @@ function readDirectory(path: string): ReturnType<typeof verifyDataDirectory> {
     return verifyDataDirectory(path);
   } catch (error) {
     if (error instanceof QuarantineError) throw new CommandError(error.message);
-    if (error instanceof StoreError && /\bstate(-\d+)?\.db$/.test(error.damagedFile ?? ''))
-      throw new CommandError(error.message.replace(REBUILD_ADVICE, REPAIR_ADVICE));
     if (!(error instanceof StoreError) || error.code !== 'locked') throw error;
     throw new CommandError(
       `${path} is in use by a running node; stop the node, or verify a backup of it instead`,
