@@ -166,6 +166,9 @@ test('hosts are listed by tenant and by state', async () => {
 test('a MAC address that no NIC can have is refused', async () => {
   const site = await siteWithGateway();
   for (const mac of ['53:54:00:00:00:1a', 'ff:ff:ff:ff:ff:ff', '00:00:00:00:00:00'])
-    await expect(site.must(`host add web ${mac}@lan`)).rejects.toThrow(`no NIC can have ${mac}@lan`);
+    expect(await site.run(`host add web ${mac}@lan`)).toEqual({
+      code: 1,
+      output: expect.stringContaining(`no NIC can have ${mac}@lan`),
+    });
   expect(await site.must(`host add web ${MAC} 11.0.0.1`)).not.toContain('no NIC');
 });

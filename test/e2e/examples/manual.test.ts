@@ -49,8 +49,19 @@ test("the README shows the guide's watcher, which tours.test.ts runs", () => {
   expect(codeBlock('README.md', 'ts')).toBe(codeBlock('docs/guide/try-it.md', 'js'));
 });
 
+test('a node changes a list as docs/api.md says', async () => {
+  const [, section = ''] = read('docs/api.md').split(/\n### Change a list\n(.*?)\n##/s);
+  const rows = [...section.matchAll(/^\| `(.+?)` +\| `(.+?)` +\|/gm)];
+  expect(rows).not.toEqual([]);
+  for (const [, body, stored] of rows) {
+    await cluster.manage(1, 'POST', '/v1/data/keys', ['ann', 'bob', 'eve']);
+    await send({ port: cluster.node(1).ports.manage, method: 'PUT', path: '/v1/data/keys', body });
+    expect((await cluster.manage(1, 'GET', '/v1/data/keys')).text).toBe(stored);
+  }
+});
+
 test('a node converts JSON values as docs/api.md says', async () => {
-  const [, section = ''] = read('docs/api.md').split(/\n## Lists and other JSON values\n(.*?)\n## /s);
+  const [, section = ''] = read('docs/api.md').split(/\n## Lists and other JSON values\n(.*?)\n##/s);
   const rows = [...section.matchAll(/^\| `(.+?)` +\| `(.+?)`/gm)];
   expect(rows).not.toEqual([]);
   for (const [, body, stored] of rows) {

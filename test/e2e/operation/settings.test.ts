@@ -176,9 +176,9 @@ describe('the size of writes', () => {
     ['max_value_size', 'x'.repeat(100), 'x'.repeat(101), /100 bytes/],
     ['max_leaves', leaves(5), leaves(6), /at most 5 values/],
     ['max_body_size', 'x', 'x'.repeat(2100), /2048 bytes/],
-  ] as const)('%s applies to the manage API', async ([, allowed, excess, reason]) => {
-    expect(await put(FILE, '/data/size', allowed)).toMatchObject(OK);
-    const reply = await put(FILE, '/data/size', excess);
+  ] as const)('%s applies to the manage API', async ([setting, allowed, excess, reason]) => {
+    expect(await put(FILE, `/data/${setting}`, allowed)).toMatchObject(OK);
+    const reply = await put(FILE, `/data/${setting}`, excess);
     expect([reply.status, reply.text]).toEqual([413, expect.stringMatching(reason)]);
   });
 
@@ -286,7 +286,8 @@ test('log_level applies to both threads', async () => {
 });
 
 test('snapshot_log_bytes keeps the log short', async () => {
-  for (let i = 0; i < 4; i += 1) await cluster.write(VARIABLES, 'large', `${i}`.repeat(500_000));
+  for (let i = 0; i < 4; i += 1)
+    expect(await put(VARIABLES, '/data/large', `${i}`.repeat(500_000))).toMatchObject(OK);
   await waitUntil(async () => (await cluster.metrics(VARIABLES)).Ok.purged, 'the log to be compacted');
 });
 
