@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KeyPair, learnerIdOf } from '../../packages/cluster-api/src/server/invitations/key-pair.ts';
@@ -21,6 +21,8 @@ export interface Node {
   readonly flags: readonly string[];
   /** Then `id` is only its name in the test, and it has no cluster port. */
   readonly isInvited?: true;
+  /** The id of the member that this node is a copy of. Then `id` is only its name in the test. */
+  readonly copyOf?: number;
 }
 
 /** Real `metad` processes on this machine, with their ports and directories. */
@@ -83,6 +85,32 @@ export class NodeSet {
     return this.node(name);
   }
 
+  /**
+   * Copies the data directory of a member, as a clone of its VM would, to a node called `name` with other ports. Does not
+   * start the copy. A running member is paused meanwhile. `ids` includes the copy until `discard` is called.
+   */
+  async clone(id: number, name: number): Promise<Node> {
+    const { dataDir, flags, isInvited, copyOf = id } = this.node(id);
+    const copy = { ...(await this.add(name, ...flags)), copyOf, ...(isInvited && { isInvited }) };
+    this.#nodes.set(name, copy);
+    const isRunning = this.runningIds.includes(id);
+    if (isRunning) this.pause(id);
+    try {
+      cpSync(dataDir, copy.dataDir, { recursive: true });
+    } finally {
+      if (isRunning) this.resume(id);
+    }
+    return copy;
+  }
+
+  /** Kills a node if it runs, deletes its data, and forgets it. */
+  async discard(id: number): Promise<void> {
+    if (this.runningIds.includes(id)) await this.kill9(id);
+    rmSync(this.node(id).dataDir, { recursive: true, force: true });
+    this.#nodes.delete(id);
+    this.#processes.delete(id);
+  }
+
   invitationFile(name: number): string {
     return join(this.#root, `invitation-${name}`);
   }
@@ -139,10 +167,10 @@ export class NodeSet {
 
   /** The flags that start a node with its ports and its data. */
   args(id: number): string[] {
-    const { ports, dataDir, flags, isInvited } = this.node(id);
+    const { ports, dataDir, flags, isInvited, copyOf = id } = this.node(id);
     const listen = (port: number): string => `127.0.0.1:${port}`;
     return [
-      ...(isInvited ? [] : ['--id', String(id)]),
+      ...(isInvited ? [] : ['--id', String(copyOf)]),
       ...['--data_dir', dataDir, '--xff'],
       ...['--listen', listen(ports.metadata), '--listen_manage', listen(ports.manage)],
       ...(isInvited ? [] : ['--listen_cluster', listen(ports.cluster)]),
