@@ -200,6 +200,20 @@ components:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+        unconfirmed_restore:
+          type: object
+          properties:
+            version:
+              type: integer
+              minimum: 0
+            last_write:
+              type:
+                - string
+                - "null"
+          required:
+            - version
+            - last_write
+          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed
         old_data:
           type: array
           items:

@@ -2957,6 +2957,20 @@ components:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+        unconfirmed_restore:
+          type: object
+          properties:
+            version:
+              type: integer
+              minimum: 0
+            last_write:
+              type:
+                - string
+                - "null"
+          required:
+            - version
+            - last_write
+          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed
         old_data:
           type: array
           items:
@@ -3824,6 +3838,20 @@ components:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+        unconfirmed_restore:
+          type: object
+          properties:
+            version:
+              type: integer
+              minimum: 0
+            last_write:
+              type:
+                - string
+                - "null"
+          required:
+            - version
+            - last_write
+          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed
         old_data:
           type: array
           items:
@@ -14605,6 +14633,108 @@ paths:
             application/yaml:
               schema:
                 $ref: "#/components/schemas/ErasePreview"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/restore-hold:
+    delete:
+      operationId: confirmRestore
+      tags:
+        - history
+      summary: Confirm a restore, so that the cluster serves guests and gateways. This does not change the data version
+      security:
+        - {}
+        - token:
+            - admin
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
         default:
           description: The request failed. The body describes the error
           headers:

@@ -34,7 +34,7 @@ voters:
   # Kubernetes can't change these two after the installation. An empty class is the default one.
   storage: 10Gi
   storageClass: ""
-  # The data directory on the volume. Only a restore needs another one.
+  # The data directory on the volume. Only a restore needs another one, followed by metadctl confirm-restore.
   directory: metad
   # Whether the pods only mount their volumes, without starting metad. This is for a recovery.
   paused: false

@@ -39,6 +39,7 @@ test.for(['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])(
 
     await site.lose(ONE);
     await site.ok(`metadctl cluster restore ${SHARE} ${ONE} --package metad.deb --yes`);
+    await site.ok('metadctl confirm-restore --yes');
     await site.expectWorking([ONE]);
     expect(site.lab.read(ONE, 'etc/metad/backup.env')).toMatch(/^KEEP='?30'?$/m);
     expect(readdirSync(site.lab.path('share/metad')).join()).toContain(site.record.cluster);

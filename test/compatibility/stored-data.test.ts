@@ -74,6 +74,8 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     const flags = ['--id', '2', '--data_dir', node.dataDir, '--advertise_cluster', node.addr];
     await metadctlOk('restore', join(files, 'backup'), '--keep_sessions', ...flags);
     await cluster.start(2);
+    expect(await cluster.metadata(2, '/', '192.0.2.1')).toMatchObject({ status: 503 });
+    expect(await manage(node, 'DELETE', '/v1/restore-hold')).toMatchObject({ status: 200 });
     await expectContent(node);
     expect(await acceptsCredential(node)).toBe(false);
     expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);

@@ -63,7 +63,7 @@ describe('the table layout of 0.3.0', () => {
   test('a backup is restored', async () => {
     const files = extract('0.3.0', 'large-deletion', cluster.scratch('files'));
     await cluster.add(2);
-    await cluster.start(2, '--restore', join(files, 'backup'));
+    await cluster.start(2, '--trust_backup', '--restore', join(files, 'backup'));
     expect((await cluster.manage(2, 'GET', '/v1/data/many')).status).toBe(404);
     expect((await cluster.manage(2, 'PUT', '/v1/data/many', MANY)).status).toBe(200);
     await expectWorking(2);

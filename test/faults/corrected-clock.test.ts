@@ -117,7 +117,7 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
     await expectRightTime(ALONE);
 
     await cluster.add(RESTORED);
-    await cluster.start(RESTORED, '--restore', backup);
+    await cluster.start(RESTORED, '--trust_backup', '--restore', backup);
     await expectRightTime(RESTORED);
   });
 });

@@ -164,7 +164,7 @@ class Outage {
     expect(output.includes('may be missing acknowledged writes'), output).toBe(isDamaged);
     expect(this.hashes(id)).toEqual(before);
     const restored = (await cluster.add(10 + cluster.ids.length)).id;
-    await cluster.start(restored, '--restore', backup);
+    await cluster.start(restored, '--trust_backup', '--restore', backup);
     return await this.lostWrites(restored);
   }
 }

@@ -159,7 +159,7 @@ describe('a voter and a learner', () => {
     await cluster.stop(1);
     rmSync(voter.dataDir, { recursive: true });
     const flags = ['--data_dir', voter.dataDir, '--id', '1', '--advertise_cluster', voter.addr];
-    await ok('restore', backup, ...flags);
+    await ok('restore', backup, '--trust_backup', ...flags);
     await cluster.start(1);
 
     const remedy =

@@ -379,5 +379,6 @@ test('real nodes: the writes of a leader that was cut off do not displace acknow
   expect(await follow(select)).toMatch(/data \/never-11\/a: only in/);
   await cluster.add(4);
   await cluster.start(4, '--restore', join(home, 'recovered.backup'));
+  await metadctlOk('confirm-restore', '--yes', ...cluster.endpoints(4));
   expect([...(await cluster.readAll(4)).keys()].map((key) => key.replace('/', '')).sort()).toEqual(keys);
 });

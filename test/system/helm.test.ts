@@ -382,12 +382,13 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
 
   test('a backup is restored', async () => {
     // These values have `voters` already.
-    const [backUp, restore] = commandsIn(PAGE, '## Back up and restore').map((script) =>
+    const [backUp, restore, confirm] = commandsIn(PAGE, '## Back up and restore').map((script) =>
       script.replace(/echo 'voters: \{(.*)\}' >>/, "sed -i 's/^voters: {/&$1, /'"),
     );
     await run(`${backUp} ${METADCTL} put /nodes/web-1/role lost`);
     await until(READ, 'lost');
     await run(`${restore} kubectl delete secret metad-learners`);
+    await run(`${confirm}`.replace('-it ', '').replace('confirm-restore', '$& --yes'));
     const [invite] = commandsIn(PAGE, '## Add learners').join('').split('echo');
     await run(`${invite} kubectl rollout restart deployment/metad-learners`);
     await untilMembers({ learners: 1 });

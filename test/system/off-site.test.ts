@@ -132,6 +132,7 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
       for (const step of ['## 1. Install the package', '## 3. Configure the nodes'])
         await follow('start-a-cluster.md', step);
       const output = await follow(PAGE, '## Restore from the bucket');
+      await operate('metadctl confirm-restore --yes');
       const version = Number(/\(version (\d+)\) to \S+\n {2}checksum \w{64}/.exec(output)?.[1]);
       expect(await guestReads()).toBe(before);
 

@@ -109,6 +109,7 @@ describe('the runbooks', () => {
 
   test('Back up and restore', async () => {
     for (const heading of ['## Back up', '## Restore']) await follow('backup-and-restore.md', heading);
+    await operate('metadctl confirm-restore --yes');
   });
 
   test('Upgrade', async () => {
@@ -139,6 +140,7 @@ describe('the runbooks', () => {
   test('All nodes were rolled back', async () => {
     await follow('backup-and-restore.md', '## All nodes were rolled back');
     await follow('backup-and-restore.md', '## Restore');
+    await operate('metadctl confirm-restore --yes');
   });
 
   test('Add or replace a node', async () => {

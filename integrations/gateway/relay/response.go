@@ -112,8 +112,8 @@ func (r *response) rejection() error {
 		return deniedError{errors.New(r.message())}
 	}
 	if r.StatusCode == http.StatusServiceUnavailable {
-		// The node has no capacity for the connection, and has not processed the request.
-		return unprocessedError{fmt.Errorf("is at capacity: %s", r.message())}
+		// The node has not processed the request, because it has no capacity, or its restore is not confirmed.
+		return unprocessedError{fmt.Errorf("is unavailable: %s", r.message())}
 	}
 	if r.StatusCode >= http.StatusBadRequest {
 		return fmt.Errorf("responded with status %d: %s", r.StatusCode, r.message())

@@ -33,6 +33,8 @@ import { LogStore } from './log/log-store.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
 import { type SnapshotManifest, verifyBackup, verifySnapshot } from './snapshots/snapshot-manifest.ts';
 
+type BackupState = Pick<Position, 'featureLevel' | 'version' | 'time'>;
+
 export interface RestorePlan {
   readonly backup: string;
   /** Must not contain a node's data files. Other files in it, such as `lost+found`, are left alone. */
@@ -44,7 +46,7 @@ export interface RestorePlan {
   /** A version that clients may have seen. The new version is higher than this one, too. */
   readonly afterVersion?: Version | undefined;
   /** Derives the settings of the new cluster from the settings in the backup. By default, the new cluster has none. */
-  readonly settings?: (before: readonly Setting[], featureLevel: number) => readonly Setting[];
+  readonly settings?: (before: readonly Setting[], backup: BackupState) => readonly Setting[];
 }
 
 /** Files of a node in its data directory, complete or not. */
@@ -133,12 +135,14 @@ const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: SCRATCH_PRAGMAS };
 
 function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
   const before = db.prepare<[], Setting>('SELECT name, value FROM settings ORDER BY name').raw().all();
-  const level = db.prepare<[], number>('SELECT feature_level FROM state').pluck().get() ?? 0;
+  const state = db
+    .prepare('SELECT feature_level AS featureLevel, version, time FROM state')
+    .get() as BackupState;
   const insert = db.prepare('INSERT INTO main.settings (name, value) VALUES (?, ?)');
   db.transaction(() => {
     // The settings include the credentials, and those of the old cluster must not be valid in the new cluster.
     db.exec('DELETE FROM main.settings');
-    for (const setting of settings(before, level)) insert.run(...setting);
+    for (const setting of settings(before, state)) insert.run(...setting);
   })();
 }
 

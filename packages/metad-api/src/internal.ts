@@ -118,6 +118,11 @@ export { guestNameOf } from './features/records/enrollment.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './features/records/gateway-keys.ts';
 export { GATEWAY_NAME, GATEWAY_PROTOCOL, QUERY_HEADER, UUID } from './features/records/gateway-protocol.ts';
 export { MEMBER_SCHEMAS } from './features/records/member-schemas.ts';
+export {
+  UNCONFIRMED_RESTORE,
+  unconfirmedRestoreIn,
+  withRestoreHold,
+} from './features/records/restore-hold.ts';
 export { isStoredReport } from './features/reports/report-body.ts';
 export { readReporter } from './features/reports/reporter.ts';
 export { isBootFile } from './features/request-log/reasons.ts';

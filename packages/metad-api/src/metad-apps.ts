@@ -61,6 +61,7 @@ import { preview } from './features/history/preview.ts';
 import { changesRoute } from './features/history/routes/changes-route.ts';
 import { eraseRoutes } from './features/history/routes/erase-route.ts';
 import { historyRoutes } from './features/history/routes/history-routes.ts';
+import { restoreRoute } from './features/history/routes/restore-route.ts';
 import { hostRoutes } from './features/hosts/routes/host-routes.ts';
 import { stateRoutes } from './features/hosts/routes/state-routes.ts';
 import { IdentityTokens } from './features/identity/requests/identity-tokens.ts';
@@ -73,6 +74,7 @@ import { Networks } from './features/networks/networks.ts';
 import { profileRoutes } from './features/profiles/profile-routes.ts';
 import { rangeRoutes } from './features/ranges/range-routes.ts';
 import { Gateways } from './features/records/gateways.ts';
+import { RestoreHold } from './features/records/restore-hold.ts';
 import { GuestReports } from './features/reports/guest-reports.ts';
 import { reportRoutes } from './features/reports/report-routes.ts';
 import { type MalformedRequest, UNPARSED } from './features/request-log/recorder.ts';
@@ -158,6 +160,10 @@ export interface MetadDependencies extends DeliveryOptions, StaleGuardOptions {
   readonly settings: MetadSettings;
   /** Signs identity tokens. Default: this node issues no identity tokens. */
   readonly signer?: TokenSigner;
+  /** Whether this node confirms a restore of the cluster by itself. Default: false. */
+  readonly trustsBackup?: boolean | undefined;
+  /** Called the first time that this node refuses a client because the restore of the cluster is not confirmed. */
+  readonly onUnconfirmedRestore?: (message: string) => void;
   /** Returns a new unique request ID. */
   readonly requestId?: () => string;
   /** The content of `/metrics` on the manage port. */
@@ -214,7 +220,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 
   // These features must see each change before the core wakes its long polls.
   const networks = new Networks(feed);
-  const gateways = new Gateways(feed, now, state.maxRecords);
+  const restoreHold = new RestoreHold({ ...dependencies, ...state });
+  const gateways = new Gateways({ ...state, now, restoreHold });
   const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
   const callers = new Callers({ ...dependencies, ...state, networks, gateways });
   const claimants = createBudgetAccounts({ ...state, callers });
@@ -230,6 +237,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     barrierSpacingMs: dependencies.barrierSpacingMs,
     servesStale: dependencies.servesStale,
     onStaleRefusal: dependencies.onStaleRefusal,
+    findRestoreProblem: () => restoreHold.findProblem(),
     isKnownMachine: (caller) => callers.isKnownMachine(caller),
     maxLagOf: (client) => networks.get(networkNameOf(client))?.maxLag,
     isBootRequest,
@@ -266,6 +274,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const historyWaits = new HistoryWaits(core);
   const routeParts: RouteParts = {
     ...parts,
+    restoreHold,
     deliveryTracker,
     guestCounter,
     gatewayWatch,
@@ -298,7 +307,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     admitGateway(socket, gatewayKey) {
       const account = gatewayConnections.admit(socket, gatewayKey);
       if (account.type === 'ok') return account;
-      relayed.noteRefusal(gatewayKey, { peerAddress: socket.remoteAddress });
+      if (account.problem.reason === 'unauthorized')
+        relayed.noteRefusal(gatewayKey, { peerAddress: socket.remoteAddress });
       const refusal = { status: STATUS_OF[account.problem.reason], reason: account.problem.message };
       noteMalformed({ peerAddress: socket.remoteAddress, gatewayKey, ...refusal }, observer, deliveryTracker);
       return account;
@@ -339,6 +349,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       feed.stop();
       staleness.stop();
       permits.stop();
+      restoreHold.stop();
       gatewayConnections.stop();
       heartbeats.stop();
       gatewayWatch.stop();
@@ -375,6 +386,7 @@ function addFeatureRoutes(app: PortApp, { treeKinds, hasOwnTokens }: RouteContex
   historyRoutes(app, treeKinds, parts);
   changesRoute(app, treeKinds, parts);
   eraseRoutes(app, parts);
+  restoreRoute(app, parts);
   networkRoutes(app, parts);
   gatewayRoutes(app, parts);
   gatewayStatusRoutes(app, parts);

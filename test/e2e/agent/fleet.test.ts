@@ -148,6 +148,7 @@ test(`${AGENTS} agents keep their files through ${KILLS} kills, a lagging learne
   await cluster.kill9(...cluster.ids);
   for (const id of cluster.ids) rmSync(cluster.node(id).dataDir, { recursive: true });
   await cluster.start(1, '--restore', backup);
+  await metadctlOk('confirm-restore', '--yes', ...cluster.endpoints(1));
   await allFilesHave(saved);
   await expectApplied(await countUp());
   expect(takeHistories()).toEqual(guests.map(() => [saved, count]));

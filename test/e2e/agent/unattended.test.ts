@@ -85,7 +85,7 @@ async function restart(id: number, signal: NodeJS.Signals): Promise<void> {
 async function restore(backup: string, teams: readonly Team[]): Promise<void> {
   await cluster.kill9(...NODES);
   for (const id of NODES) rmSync(cluster.node(id).dataDir, { recursive: true });
-  await cluster.start(1, '--restore', backup);
+  await cluster.start(1, '--trust_backup', '--restore', backup);
   for (const { tenant, operator } of teams) {
     tenant.ask([1]);
     tenant.versions = [];

@@ -257,6 +257,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     ],
     'POST /v1/erase-preview': [{ body: { path: '/nodes' } }],
     'POST /v1/erase': [{ body: { path: '/nodes' } }, { body: { path: '' }, status: 400 }],
+    'DELETE /v1/restore-hold': [{}],
     'GET /v1/cluster/backup': [{ at: '?consistency=local' }],
     'GET /health': [{}],
     'GET /ready': [{}],

@@ -185,6 +185,9 @@ describe('metad --restore', () => {
     expect(refused.log).toMatch(/the port is already in use/);
     await new Promise((resolve) => other.close(resolve));
     await cluster.start(2, '--restore', file);
+    expect(cluster.process(2).log).toContain('metadctl confirm-restore');
+    expect(await cluster.metadata(2, '/self', CLIENT)).toMatchObject({ status: 503 });
+    await metadctlOk('confirm-restore', '--yes', ...endpoint(2));
   });
 
   test('makes a new cluster with the same data, mappings and rules', async () => {
@@ -254,7 +257,7 @@ describe('a restored node', LONG_ONLY, () => {
 
   test('grows into a cluster of three, whose new nodes get a snapshot', async () => {
     await grown.add(1);
-    await grown.start(1, '--restore', file);
+    await grown.start(1, '--trust_backup', '--restore', file);
     const version = await grown.version(1);
     for (const id of [2, 3]) {
       await grown.add(id, '--standby');
@@ -317,7 +320,7 @@ describe('a cluster of three', () => {
     await three.listening(3);
     await metadctlOk('backup', to, '--local', ...three.endpoints(3));
     await three.add(4);
-    await three.start(4, '--restore', to);
+    await three.start(4, '--trust_backup', '--restore', to);
     expect(await three.read(4, 'kept')).toBe('as it is');
   });
 });

@@ -137,6 +137,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     await cluster.start(9);
     expect(await cluster.read(9, 'secret')).toBe(VALUE);
     const restored = cluster.endpoints(9);
+    await metadctlOk('confirm-restore', '--yes', ...restored);
     expect(await metadctlOk('check', 'health', ...restored)).toMatch(
       /WARNING +backups: this cluster was restored/,
     );

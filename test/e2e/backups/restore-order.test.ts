@@ -55,6 +55,7 @@ test('the restore runbook works when an empty node is up before the restored one
   expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
   expect(waiting.log).toMatch(/waiting for node 2 to be added.*metadctl member add 2/);
   expect(await cluster.read(2, 'kept')).toBe('yes');
+  await metadctlOk('confirm-restore', '--yes', ...cluster.endpoints(2));
   await expectNoFalseAlarm(cluster);
 });
 

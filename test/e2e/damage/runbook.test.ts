@@ -162,6 +162,7 @@ test('"The majority was wrong" brings back the state that a repair has replaced'
   const flags = ['--data_dir', dataDir, '--id', '4', '--advertise_cluster', addr];
   expect(await metadctlOk('restore', join(home, 'metad.backup'), ...flags)).toContain('\n  unconfirmed: ');
   await cluster.start(4, ...FLAGS);
+  await metadctlOk('confirm-restore', '--yes', ...cluster.endpoints(4));
   expect(await siteAt(4)).toEqual({ ...VALUES, ntp: '10.0.0.91' });
   expect(await metadctl('check', 'data', ...cluster.endpoints(4))).toEqual({
     code: 0,

@@ -171,7 +171,7 @@ test('after a restore, the rollout of an earlier version names that of the resto
   const backup = join(cluster.scratch('backup'), 'backup.db');
   await ok(`backup ${backup}`);
   await cluster.add(3);
-  await cluster.start(3, '--restore', backup);
+  await cluster.start(3, '--trust_backup', '--restore', backup);
   const unkept = versionOf(await cluster.metadata(3, '/self?consistency=linearizable', HOSTS['web-1']));
   const { audience } = cluster.client([3]);
   expect(await audience.rollout(version)).toMatchObject({ complete: false, exact: false, unkept });

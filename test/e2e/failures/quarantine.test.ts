@@ -296,7 +296,7 @@ describe('a disk that was set back in time', () => {
       const backup = join(cluster.scratch('backup'), 'of-node-1');
       await metadctlOk('backup', backup, '--local', ...cluster.endpoints(1));
       await cluster.add(9);
-      await cluster.start(9, '--restore', backup);
+      await cluster.start(9, '--trust_backup', '--restore', backup);
       expect(await cluster.read(9, 'only/here')).toBe('acknowledged');
     },
   );

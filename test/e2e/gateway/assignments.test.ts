@@ -217,6 +217,9 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     await cluster.kill9(VOTER);
     rmSync(cluster.node(VOTER).dataDir, { recursive: true });
     await cluster.start(VOTER, '--restore', backup);
+    expect(await platform.ask('hv1', 'blue-1', 30)).toBe(REFUSED);
+    await eventually(() => status('hv1')).toContain('metadctl confirm-restore');
+    await platform.ctl('confirm-restore --yes');
 
     await eventually(() => Promise.all(GATEWAYS.map((name) => platform.stateOf(name)))).toEqual([
       'waiting',

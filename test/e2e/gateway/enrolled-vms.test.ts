@@ -158,7 +158,7 @@ class Model {
   async restore(): Promise<void> {
     await hypervisor.stopService('node', 'KILL');
     await run(`rm -r ${folder}/data`);
-    await hypervisor.startNode(`${folder}/data`, '--restore', `${folder}/metad.backup`);
+    await hypervisor.startNode(`${folder}/data`, '--trust_backup', '--restore', `${folder}/metad.backup`);
     this.#hosts = [...this.#backedUp];
     this.#lastPruning = undefined;
   }

@@ -112,7 +112,7 @@ describe('a gateway', skipFor(missingGo), () => {
     await ok(4, 'backup', backup);
     for (const id of [4, 5, 6]) await cluster.stop(id);
     await cluster.add(7, ...tls.flags);
-    await cluster.start(7, '--restore', backup);
+    await cluster.start(7, '--trust_backup', '--restore', backup);
     // As in the file of a hypervisor that has got the new address.
     const fleet = await openGateway([7], { MemoryFile: memory });
     await deliver(fleet, 7);

@@ -98,7 +98,7 @@ describe('profiles behind a gateway', skipFor(whyNoHypervisor()), () => {
       } else if (round === AT.outage) {
         held = await bootInOutage('data');
       } else if (round === AT.restore) {
-        held = await bootInOutage('restored', '--restore', backup);
+        held = await bootInOutage('restored', '--trust_backup', '--restore', backup);
         state = saved;
       } else if (round === AT.gatewayRestart) {
         await hypervisor.stopService('run');

@@ -171,7 +171,7 @@ export class TwoHypervisorSite {
     await cluster.kill9(...cluster.runningIds);
     for (const id of this.#members) rmSync(cluster.node(id).dataDir, { recursive: true });
     const [first = 0, ...others] = this.#members;
-    await cluster.start(first, '--restore', backup);
+    await cluster.start(first, '--trust_backup', '--restore', backup);
     for (const id of others) {
       await this.#standBy(id);
       await metadctlOk('member', 'add', `${id}`, cluster.node(id).addr, ...cluster.endpoints(first));

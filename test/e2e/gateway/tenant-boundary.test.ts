@@ -184,7 +184,7 @@ class Operator {
     const { file, hosts, newKeys } = this.#backup;
     await this.#cluster.kill9(VOTER);
     rmSync(this.#cluster.node(VOTER).dataDir, { recursive: true });
-    await this.#cluster.start(VOTER, '--restore', file);
+    await this.#cluster.start(VOTER, '--trust_backup', '--restore', file);
     this.checks.hosts = hosts;
     for (const gateway of newKeys) await this.#installKey(gateway, '');
     await this.checks.run();

@@ -238,7 +238,7 @@ describe('a VM keeps its tenant and its host', {
     await cluster.kill9(VOTER);
     await platform.on('hv1').stopService('run', 'KILL');
     rmSync(cluster.node(VOTER).dataDir, { recursive: true });
-    await cluster.start(VOTER, '--restore', backup);
+    await cluster.start(VOTER, '--trust_backup', '--restore', backup);
     await platform.on('hv1').startService('run');
     await eventually(health).toMatch(/"vm72" is not enrolled: the VM has no host.*"vm73" is not enrolled/s);
     expect(await tenants()).toEqual([null, null]);

@@ -113,7 +113,7 @@ export class TwoTenants {
     await cluster.kill9(VOTER, LEARNER);
     this.hangUp();
     for (const id of [VOTER, LEARNER]) rmSync(cluster.node(id).dataDir, { recursive: true });
-    await cluster.start(VOTER, '--restore', file);
+    await cluster.start(VOTER, '--trust_backup', '--restore', file);
     await this.#addLearner();
   }
 

@@ -90,6 +90,7 @@ test('The quorum is lost', async () => {
   const backup = await run('metadctl backup metad.backup --force --local --endpoints https://10.0.0.1:9611');
   expect(backup).toContain('no quorum has confirmed this backup');
   await follow('docs/operations/backup-and-restore.md', '## Restore');
+  expect(await run('metadctl confirm-restore --yes')).toContain('Confirmed.');
   expect(await run('metadctl status --wait')).toMatch(
     / 1099511627776 .*the cluster can lose 1 more voter\n$/s,
   );

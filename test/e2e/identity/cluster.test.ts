@@ -158,7 +158,7 @@ test('a private key is only in its own file, and a restore keeps the issuer and 
   };
   const lost = await addLater(1);
   await cluster.add(RESTORED);
-  await cluster.start(RESTORED, '--restore', backup);
+  await cluster.start(RESTORED, '--trust_backup', '--restore', backup);
   expect(await addLater(RESTORED)).toMatchObject({
     iss: ISSUER,
     sub: expect.not.stringContaining(String(lost?.sub)),

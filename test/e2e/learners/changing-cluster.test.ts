@@ -101,7 +101,7 @@ test('after a restore, a learner says why it has no link', async () => {
   await cluster.kill9(2);
   const { addr, dataDir } = cluster.node(2);
   rmSync(dataDir, { recursive: true });
-  await cluster.start(2, '--restore', backup);
+  await cluster.start(2, '--trust_backup', '--restore', backup);
   const advice = `could not connect to the voter at ${addr}: the voter belongs to another cluster; after a restore, start this learner with a new invitation`;
   await waitUntil(() => cluster.process(EARLY).log.includes(advice), 'the advice');
 });

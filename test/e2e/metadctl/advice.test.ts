@@ -105,6 +105,7 @@ test('the advice for a lost majority recovers the data of the surviving node', a
   renameSync(dataDir, `${folder}/old`);
   await metadctlOk('restore', file, '--data_dir', dataDir, '--id', '1', '--advertise_cluster', addr);
   await cluster.start(1);
+  await ok('confirm-restore', '--yes');
   expect(await ok('get', '/a', '-o', 'value')).toBe('kept\n');
 });
 

@@ -181,7 +181,7 @@ test('a restore keeps 300 gateways of 100 networks and one of 4,000, and a newer
   await ctl(`backup ${files}/backup`);
   node = 2;
   await cluster.add(node, ...tls.flags);
-  await cluster.start(node, '--restore', `${files}/backup`);
+  await cluster.start(node, '--trust_backup', '--restore', `${files}/backup`);
   await untilLevel();
   expect(await fetchAssignment()).toMatchObject(before);
   expect((await cluster.client([node]).gateways.show('many299')).assigned).toHaveLength(100);

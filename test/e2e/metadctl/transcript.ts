@@ -155,6 +155,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl backup shop.backup',
       'metadctl verify shop.backup',
       'metadctl restore shop.backup --data-dir new-data',
+      'metadctl confirm-restore',
       'metadctl backup daily/ --keep 7 --place daily | grep -v "^ "',
       'metadctl backups daily -o value',
       'metadctl backup-place list -o value',

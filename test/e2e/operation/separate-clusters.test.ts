@@ -16,7 +16,7 @@ beforeAll(async () => {
   const backup = join(cluster.scratch('backup'), 'backup');
   await metadctlOk('backup', backup, ...cluster.endpoints(1));
   await cluster.add(2);
-  await cluster.start(2, '--restore', backup);
+  await cluster.start(2, '--trust_backup', '--restore', backup);
   // Node 3 never runs.
   await cluster.add(3);
   endpoints = ['--endpoints', [1, 2, 3].map((id) => cluster.endpoints(id)[1]).join(',')];

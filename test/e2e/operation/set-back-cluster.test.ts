@@ -46,5 +46,6 @@ test('after all disks were set back, the runbook ends the reuse of versions', as
     addr,
   );
   await cluster.start(1);
+  await metadctlOk('confirm-restore', '--yes', ...cluster.endpoints(1));
   expect(await read(held)).toMatchObject({ status: 200, text: 'kept' });
 });

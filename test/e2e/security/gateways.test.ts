@@ -353,13 +353,12 @@ test('a new certificate of the manage port serves gateways too', async () => {
   expect(await hv1.ask(port(), { nic: BLUE, path: SECRET })).toMatchObject({ text: 'blue' });
 });
 
-test('a restored cluster serves the same gateway, and says so', async () => {
+test('a restored cluster serves the same gateway', async () => {
   const backup = join(files, 'backup');
   await metadctlOk('backup', backup, ...cluster.endpoints(VOTER));
   await cluster.add(RESTORED, ...tls.flags);
-  await cluster.start(RESTORED, '--restore', backup);
+  await cluster.start(RESTORED, '--trust_backup', '--restore', backup);
   expect(await hv1.ask(port(RESTORED), { nic: BLUE, path: SECRET })).toMatchObject({ text: 'blue' });
-  await waitUntil(() => cluster.process(RESTORED).log.includes('the backup are valid again'), 'the warning');
 });
 
 test('a node that stops answers the long polls of gateways, and a stale one tells them', async () => {

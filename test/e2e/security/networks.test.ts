@@ -76,7 +76,7 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
   await metadctlOk('backup', backup, ...cluster.endpoints(1));
   await cluster.stop(1);
   await cluster.add(2);
-  await cluster.start(2, '--restore', backup, ...flags);
+  await cluster.start(2, '--trust_backup', '--restore', backup, ...flags);
   await expectTenants(2);
   expect(await secretAt(blue, old)).toBe(401);
 });

@@ -29,7 +29,7 @@ test('a restore keeps the session modes and replaces the key', async () => {
   await metadctlOk('backup', backup, ...cluster.endpoints(1));
 
   await cluster.add(2);
-  await cluster.start(2, '--restore', backup);
+  await cluster.start(2, '--trust_backup', '--restore', backup);
   expect(await cluster.metadata(2, '/self', GUEST)).toMatchObject({ status: 401 });
   expect(await cluster.metadata(2, '/self', GUEST, old)).toMatchObject({ status: 401 });
   expect(await cluster.metadata(2, '/self', GUEST, await tokenFrom(2))).toMatchObject({ status: 200 });

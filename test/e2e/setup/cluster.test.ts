@@ -159,8 +159,10 @@ test('all machines are lost, and one command restores the cluster at other addre
   await site.lose('10.0.0.5');
   const output = await site.ok(`${restore} --checksum ${checksum}`);
   expect(output).toContain(
-    'metad-gateway use https://10.0.0.4:9611,https://10.0.0.5:9611,https://10.0.0.2:9611',
+    'metad-gateway use https://10.0.0.4:9611,https://10.0.0.5:9611,https://10.0.0.2:9611 --force',
   );
+  expect(output).toContain('until you run metadctl confirm-restore');
+  await site.ok('metadctl confirm-restore --yes');
   expect(begun).toMatch(/stopped the old node 1\n.*serves the new cluster/s);
   expect(output).toMatch(/could not stop the old node 3 at 10\.0\.0\.3 permanently, so it is not retired/);
   expect(output).toContain('add them on each new machine too');
@@ -189,7 +191,7 @@ test('a single machine needs no SSH to schedule, move, upgrade and restore', SLO
 
   // The same backup twice must not repeat the versions.
   for (const times of [1, 2]) {
-    await site.ok('metadctl cluster restore first.backup --force --yes');
+    await site.ok('metadctl cluster restore first.backup --force --yes --trust-backup');
     const version = Number(/ leader +(\d+)/.exec(await site.ok('metadctl status'))?.[1]);
     expect(Math.floor(version / 2 ** 40)).toBe(times);
   }
@@ -201,6 +203,7 @@ test('a single machine needs no SSH to schedule, move, upgrade and restore', SLO
   await site.ok(`cp -a /etc/metad/pki first.backup ${copy}`);
   await site.lose('10.0.0.1');
   await site.ok(`apt-get install; cp -a ${copy}/pki /etc/metad; metadctl cluster restore ${copy}/first.backup 10.0.0.1 --yes
+    metadctl confirm-restore --yes
     metadctl setup --bridge br0`);
   await site.expectWorking(['10.0.0.1']);
   expect(site.lab.read('10.0.0.1', 'etc/metad-gateway/gateway.yaml')).toContain('["https://10.0.0.1:9611"]');

@@ -77,7 +77,7 @@ test.for(seeds(isLong ? 3 : 1))(
         const added = spares().slice(0, 2);
         for (const address of lost) await site.lose(address);
         voters = roll(2) === 0 ? [kept, ...added] : [...added, kept];
-        return `restore last.backup ${voters.join(' ')} --checksum ${checksum} --yes --package ${file}`;
+        return `restore last.backup ${voters.join(' ')} --checksum ${checksum} --yes --trust-backup --package ${file}`;
       },
     };
 

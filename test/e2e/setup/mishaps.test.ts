@@ -72,6 +72,7 @@ test(
     expect(await site.ok(`metadctl cluster ${restore} --yes`)).toMatch(
       /last write in the backup was made \w+ ago/,
     );
+    await site.ok('metadctl confirm-restore --yes');
     await site.expectWorking(['10.0.0.4']);
     await expectRefusal(site, `renew --yes ${COPY}`, /node 1 at 10\.0\.0\.1 is retired.* at 10\.0\.0\.4/);
     await expectRefusal(
@@ -307,6 +308,7 @@ test(
       1,
     );
     await site.ok(`metadctl cluster restore first.backup ${ONE} --yes`);
+    await site.ok('metadctl confirm-restore --yes');
     await site.expectWorking([ONE]);
     expect(await site.ok('metadctl cluster restore first.backup --force --dry-run')).toMatch(
       /The backup is from the cluster \S+, but pki records a different cluster/,
@@ -315,6 +317,7 @@ test(
     expect(await site.ok('metadctl cluster restore pki/backups --force --yes')).toMatch(
       /after-restore\.backup is intact.*The backup was taken \w+ ago/s,
     );
+    await site.ok('metadctl confirm-restore --yes');
     await site.expectWorking([ONE]);
   },
 );

@@ -33,7 +33,7 @@ test('a priority takes effect after a rolling upgrade, and after a restore', {
 
   await cluster.kill9(...IDS);
   for (const id of IDS) rmSync(cluster.node(id).dataDir, { recursive: true });
-  await cluster.start(1, '--restore', backup);
+  await cluster.start(1, '--trust_backup', '--restore', backup);
   for (const id of [3, 2]) {
     cluster.launch(id, '--standby', ...flagsOf(id));
     await cluster.listening(id);

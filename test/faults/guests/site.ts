@@ -95,7 +95,7 @@ export class FaultySite implements AsyncDisposable {
 
   async restoreVoters(backup: string): Promise<void> {
     await this.#wipe(...VOTERS);
-    await this.#found('--restore', backup);
+    await this.#found('--trust_backup', '--restore', backup);
   }
 
   /** Adds the learner again with an empty data directory, after the cluster has lost it. */

@@ -246,7 +246,7 @@ test('a guest whose host a restore has lost reboots unchanged, and enrolls again
 
   await cluster.kill9(VOTER, LEARNER);
   for (const id of cluster.ids) rmSync(cluster.node(id).dataDir, { recursive: true });
-  await cluster.start(VOTER, '--restore', backup);
+  await cluster.start(VOTER, '--trust_backup', '--restore', backup);
   await joinLearner();
   expect(await all(guests, (guest) => guest.boot())).toEqual(first);
   expect(await all(guests, hostOf)).toEqual([undefined, undefined]);

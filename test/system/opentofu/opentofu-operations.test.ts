@@ -130,6 +130,7 @@ describe('the provider', skipFor(missingTofu), () => {
       await metadctlOk(
         'restore',
         backup,
+        '--trust_backup',
         '--data_dir',
         dataDir,
         '--id',

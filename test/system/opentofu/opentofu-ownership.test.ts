@@ -224,7 +224,7 @@ describe('the provider', skipFor(missingTofu), () => {
     const backup = join(restored.scratch('backup'), 'cluster.backup');
     writeFileSync(backup, gunzipSync(readFileSync(join(recording, 'cluster.backup.gz'))));
     await restored.add(1);
-    await restored.start(1, '--restore', backup);
+    await restored.start(1, '--trust_backup', '--restore', backup);
     const stored = async (path: string) => json(await restored.manage(1, 'GET', path));
     expect(await restored.manage(1, 'PUT', '/v1/hosts/leased/addresses/52:54:00:00:05:02@old')).toMatchObject(
       {

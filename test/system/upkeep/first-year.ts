@@ -106,7 +106,8 @@ export function tellFirstYear(learnerIn: 'assignment' | 'file'): void {
       (until grep -q 'y/N' log; do sleep 0.2; done; echo y; until grep -q 'Script done' log; do sleep 0.2; done) | script -efc '${command}' log`);
     console.log(output);
     expect(output).toMatch(/checksum +\w{64}.*could not stop the old node 4 at 10\.0\.0\.33/s);
-    await on(HYPERVISOR, /metad-gateway use \S+/.exec(output)?.[0] ?? 'false');
+    await on(HYPERVISOR, /metad-gateway use \S+ --force/.exec(output)?.[0] ?? 'false');
+    await operate('metadctl confirm-restore --yes');
     await untilSeen();
     await on(HYPERVISOR, ': > /root/seen');
     await expectServed();
@@ -119,6 +120,7 @@ export function tellFirstYear(learnerIn: 'assignment' | 'file'): void {
   test('A node survives', async () => {
     for (const address of LAST.slice(1)) await on(address, 'systemctl stop metad; rm -r /var/lib/metad');
     console.log(await operate(commandsOf(RECOVER, '### A node survives').replace('10.0.0.1', `${LAST[0]}`)));
+    await operate('metadctl confirm-restore --yes');
     // The only node that served has been restarted.
     await untilSeen();
     await on(HYPERVISOR, ': > /root/seen');

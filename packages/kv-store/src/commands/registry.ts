@@ -397,6 +397,6 @@ export function targetsOf(value: string): readonly string[] {
 /**
  * The prefix of the settings that are gateway flags, for example that a node has been contacted by a gateway. Nodes
  * write them by themselves, so they must not wake guests or fill the history. A write that is one `setSettings` of only
- * such names creates no version.
+ * such names creates no version. The setting that marks an unconfirmed restore has this prefix for the same reason.
  */
 export const GATEWAY_FLAG_SETTING = 'gateway/note/';

@@ -55,6 +55,8 @@ export interface ClusterStatus {
   readonly cleared_version: number;
   /** The folders in the data directory with earlier data, which no erase reaches. Omitted if there are none. */
   readonly old_data?: readonly string[] | undefined;
+  /** Set while the cluster serves no guest or gateway, because its restore is not confirmed. */
+  readonly unconfirmed_restore?: UnconfirmedRestore | undefined;
   /** What a rewrite of the node's files is doing, or why the last one failed. */
   readonly rewrite: string | null;
   /** Threads of the node that don't respond, such as `http`. */
@@ -224,4 +226,11 @@ export function isStatusList(
 
 function isStatus(document: unknown): document is ClusterStatus {
   return isRecord(document) && typeof document.id === 'number' && isRecord(document.membership_config);
+}
+
+/** The backup from which a cluster was restored. */
+export interface UnconfirmedRestore {
+  readonly version: number;
+  /** The time of the last write in the backup, in ISO 8601. Null if the backup does not have it. */
+  readonly last_write: string | null;
 }

@@ -2,7 +2,14 @@ export type { MetadataState, MetadataTree, MetadataValue } from './answer.ts';
 export type { BackupPlace, BackupRecord, LastBackup, PlaceOfBackup } from './backup-places.ts';
 export type { CallOptions } from './call.ts';
 export type { Claim, ClaimStep } from './claim.ts';
-export type { ClusterStatus, Expiry, InvitedLearner, RefusedLearner, Silence } from './cluster-status.ts';
+export type {
+  ClusterStatus,
+  Expiry,
+  InvitedLearner,
+  RefusedLearner,
+  Silence,
+  UnconfirmedRestore,
+} from './cluster-status.ts';
 export type { ComparedNode, Comparison, LastRepair } from './comparison.ts';
 export type { ConnectionOptions } from './connection.ts';
 export type {

@@ -228,6 +228,14 @@ export class MetadManageClient {
     );
   }
 
+  /**
+   * Lets a restored cluster serve guests and gateways with the access in its backup. Has no effect on any other cluster.
+   * Needs the scope `admin`.
+   */
+  confirmRestore(options: WriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'DELETE', target: '/v1/restore-hold' }, options);
+  }
+
   /** Counts the versions from which `erase` would remove old values, without removing anything. */
   async previewErase(path: string, options: CallOptions = {}): Promise<ErasePreview> {
     const document = await this.#calls.ask(

@@ -1,6 +1,7 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from './http/api-request.ts';
 import { Budget } from './http/budget.ts';
+import type { Problem } from './http/problem.ts';
 import { Transfers } from './http/transfers.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestConsistency } from './metadata/guest-consistency.ts';
@@ -68,6 +69,7 @@ interface CoreOptions extends StaleGuardOptions {
   readonly barrierSpacingMs?: number | undefined;
   readonly maxLagOf?: MaxLagOf;
   readonly isKnownMachine?: (caller: Caller) => boolean;
+  readonly findRestoreProblem?: () => Problem | null;
   readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
 }
 

@@ -336,6 +336,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     insecure: settings.insecure,
     console: settings.console,
     compareIntervalMs: settings.compare_interval,
+    trustBackup: settings.trust_backup,
     avoidSlowLeader: settings.avoid_slow_leader,
     leaderPriority: settings.leader_priority,
     autoRepair: settings.auto_repair,

@@ -65,6 +65,8 @@ export interface NodeConfig {
   readonly mayFound: boolean;
   /** The backup to restore, and the `HOST:PORT` of the only member of the new cluster. */
   readonly restore: { readonly file: string; readonly addr: string } | null;
+  /** Whether this node confirms a restore by itself. An invited learner ignores this. */
+  readonly trustBackup?: boolean;
 
   /** Whether the client's address is read from the `X-Forwarded-For` header. */
   readonly xff: boolean;

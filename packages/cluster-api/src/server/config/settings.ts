@@ -146,6 +146,12 @@ export const SETTINGS = z.object({
     null,
     'Start a new cluster of one node from this backup. The data directory must be empty',
   ),
+  trust_backup: cluster(
+    flag(),
+    null,
+    'false',
+    'Confirm every restore in advance, so that the gateway keys and addresses in the backup are valid without metadctl confirm-restore',
+  ),
   cluster_token: secret(cluster)(
     token().nullable(),
     '<token>',

@@ -37,6 +37,7 @@ const SUMMARIES: Readonly<Record<string, string>> = {
   backups: 'List the backups in a folder or a bucket',
   'backup-place': "List or retire the locations of the cluster's backups",
   restore: 'Restore a backup into a local data directory',
+  'confirm-restore': 'Let a restored cluster serve guests and gateways',
   verify: 'Check a backup or a data directory for corruption',
   init: 'Create a cluster',
   setup: 'Configure this machine as a node, and start it',

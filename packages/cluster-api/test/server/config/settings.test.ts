@@ -59,6 +59,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   },
   found: { words: ['--found', '--insecure', '--listen_cluster', ':1'] },
   restore: { words: ['--restore', '/backup'] },
+  trust_backup: { words: ['--trust_backup'] },
   cluster_token: { words: ['--cluster_token', 'secret'] },
   cluster_token_file: { words: ['--cluster_token_file', tokenFile] },
   xff: { words: ['--xff'], metad: { xff: true } },

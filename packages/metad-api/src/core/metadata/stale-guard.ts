@@ -24,6 +24,8 @@ interface GuardParts extends StaleGuardOptions {
   readonly staleness: Staleness;
   /** Whether more than its address shows that the caller is the machine for which this node has the data. */
   readonly isKnownMachine?: (caller: Caller) => boolean;
+  /** Returns a problem while the state comes from a backup that no admin has confirmed. */
+  readonly findRestoreProblem?: () => Problem | null;
 }
 
 /**
@@ -54,13 +56,13 @@ export class StaleGuard {
   }
 
   /**
-   * Holds the request if this node must first confirm that it is current, and refuses it if the node has lost rows. This
-   * code runs for every read.
+   * Holds the request if this node must first confirm that it is current, and refuses it if the node has lost rows or
+   * waits for the confirmation of a restore. This code runs for every read.
    */
   check(request: ApiRequest, caller: Caller): FreshnessResult {
-    const { freshness, staleness, servesStale, isKnownMachine } = this.#parts;
-    const damage = freshness.findLostRows();
-    if (damage !== null) return damage;
+    const { freshness, staleness, servesStale, isKnownMachine, findRestoreProblem } = this.#parts;
+    const problem = freshness.findLostRows() ?? findRestoreProblem?.();
+    if (problem) return problem;
     const { client, via } = caller;
     // A connection has one machine at its other end, unless that is a proxy. The next owner opens a new connection.
     const socket: (Socket & { [WAS_SERVED]?: true }) | null = via === 'connection' ? request.socket : null;
@@ -73,8 +75,10 @@ export class StaleGuard {
   }
 
   async #hold(client: string): Promise<Problem | null> {
-    const { freshness, staleness, onStaleRefusal } = this.#parts;
-    if (freshness.findProblem() === null && (await staleness.confirm())) return null;
+    const { freshness, staleness, onStaleRefusal, findRestoreProblem } = this.#parts;
+    // The state may have arrived only during the wait, as on a node that is joining.
+    if (freshness.findProblem() === null && (await staleness.confirm()))
+      return findRestoreProblem?.() ?? null;
     const problem = freshness.findProblem() ?? UNCONFIRMED;
     if (problem === UNCONFIRMED) onStaleRefusal?.(client);
     return problem;

@@ -24,11 +24,16 @@ export async function findRefusals(client: string, parts: SessionRouteParts): Pr
     .filter((refusal) => refusal !== null);
 }
 
-/** A node refuses most clients while it is stale, and all clients of a network while it lags more than its `maxLag`. */
+/**
+ * A node refuses all clients until a restore is confirmed, most clients while it is stale, and all clients of a network
+ * while it lags more than its `maxLag`.
+ */
 async function lagRefusal(
   client: string,
-  { networks, freshness, staleGuard }: SessionRouteParts,
+  { networks, freshness, staleGuard, restoreHold }: SessionRouteParts,
 ): Promise<Refusal | null> {
+  const held = restoreHold.findProblem();
+  if (held) return { cause: 'maxLag', status: STATUS_OF.unavailable, certain: true, reason: held.message };
   const network = networkNameOf(client);
   const seconds = networks.get(network)?.maxLag ?? null;
   const certain = seconds !== null && (await freshness.ensureLag(seconds * 1000)) !== null;

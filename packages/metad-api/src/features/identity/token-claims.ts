@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type Issuer, networkNameOf, type SigningAlgorithm, type StateView } from '@metad/kv-store/internal';
 import { backdatingSeconds } from '../../client/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../../core/http/problem.ts';
+import { UNCONFIRMED_RESTORE, unconfirmedRestoreIn } from '../records/restore-hold.ts';
 
 /** `POST` creates an identity token here: a JWT that identifies the guest's host. `GET` reads data, like everywhere. */
 export const IDENTITY_PATH = '/identity/token';
@@ -52,6 +53,7 @@ export function readTokenClaims(
   { client, tenure: leaseId, audience }: SigningRequest,
   { issuer, now }: { readonly issuer: Issuer; readonly now: number },
 ): Checked<TokenClaims> {
+  if (unconfirmedRestoreIn(view)) return refuse(UNCONFIRMED_RESTORE);
   const registry = view.registry();
   const binding = registry.binding(client);
   if (binding?.tenure !== leaseId) return refuse(REASSIGNED);

@@ -25,6 +25,7 @@ import {
   UUID_HEADER,
   VM_HEADER,
 } from './gateway-protocol.ts';
+import type { RestoreHold } from './restore-hold.ts';
 import { createMark } from './tenant-mark.ts';
 import { type Holder, type KnownVm, readHolder, tenantOfVm } from './tenant-rule.ts';
 
@@ -62,12 +63,21 @@ interface KnownNic {
 /** Valid headers of a `KnownNic` are shorter. */
 const MAX_KEPT_CHARACTERS = 512;
 
+interface GatewaysParts {
+  readonly feed: Feed;
+  /** Returns the cluster's time. */
+  readonly now: () => number;
+  readonly restoreHold: RestoreHold;
+  readonly maxRecords: number;
+}
+
 /** The gateways in the state of this node. A gateway runs on a hypervisor, and identifies each guest by its NIC. */
 export class Gateways {
   /** The host of each NIC. */
   readonly holders: RecordCache<Holder | null>;
   readonly #feed: Feed;
   readonly #now: () => number;
+  readonly #restoreHold: RestoreHold;
   /** The keys that were found at `#version`. Misses are not cached, so unknown keys can't fill it. */
   readonly #found = new Map<string, GatewayAccess>();
   #version: Version | null = null;
@@ -81,8 +91,7 @@ export class Gateways {
   /** The number of clients that have changed their owner since `#forgetRemovedNics` last cleared `#nics`. */
   #ownerChanges = 0;
 
-  /** `now` returns the cluster's time. */
-  constructor(feed: Feed, now: () => number, maxEntries: number) {
+  constructor({ feed, now, restoreHold, maxRecords: maxEntries }: GatewaysParts) {
     this.holders = new RecordCache({
       feed,
       maxEntries,
@@ -92,6 +101,7 @@ export class Gateways {
     });
     this.#feed = feed;
     this.#now = now;
+    this.#restoreHold = restoreHold;
     this.#maxNics = maxEntries / 4;
     feed.listen((changes) => {
       for (const change of changes) if (change.type === 'owner') this.#forgetRemovedNics(change.hosts.length);
@@ -117,6 +127,8 @@ export class Gateways {
   check(fingerprint: string): Checked<GatewayAccess> {
     const key = this.#find(fingerprint);
     if (key === null) return UNKNOWN_KEY;
+    const problem = this.#restoreHold.findProblem();
+    if (problem !== null) return refuse(problem);
     if (!hasExpired(key, this.#now())) return ok(key);
     const message = `the key of the gateway ${key.name} has expired; create a new configuration file with metadctl gateway add`;
     return refuse({ reason: 'unauthorized', message });

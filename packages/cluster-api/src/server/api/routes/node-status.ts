@@ -1,5 +1,5 @@
 import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
-import { servingOf, storedCredentials } from '@metad/metad-api/internal';
+import { servingOf, storedCredentials, unconfirmedRestoreIn } from '@metad/metad-api/internal';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { findExposures } from '../../config/exposures.ts';
@@ -92,6 +92,7 @@ export function statusOf(parts: StatusParts): NodeStatus {
     version: node.version,
     erased_version: state.erasedVersion,
     cleared_version: log.clearedVersion,
+    unconfirmed_restore: parts.state.read(unconfirmedRestoreIn),
     old_data: findOldData(parts.currentConfig().dataDir),
     rewrite: parts.snapshots.rewrites.progress,
     snapshots_to: [...status.peers].flatMap(([id, peer]) => (peer.state === 'snapshot' ? [id] : [])),

@@ -177,6 +177,12 @@ const TYPED = {
   cleared_version: COUNT.describe(
     "The data version of the last permanent erase whose data has also been purged from the node's files",
   ),
+  unconfirmed_restore: z
+    .object({ version: COUNT, last_write: z.string().nullable() })
+    .optional()
+    .describe(
+      'The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed',
+    ),
   old_data: z
     .array(z.string())
     .optional()

@@ -406,6 +406,8 @@ function createApps(
     settings: metadSettings(config),
     staleAfterMs: staleAfterMs(config),
     ...serveStaleSwitch(config.dataDir, logger),
+    trustsBackup: config.trustBackup && config.start.type !== 'invited',
+    onUnconfirmedRestore: (message) => logger.warn(message),
     // An invited learner can't query the members, so it knows only its own gateways.
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
     describeNode: (gateways) => directory.describe(gateways),

@@ -11,7 +11,12 @@ import {
   verifyBackup,
   writeDurably,
 } from '@metad/kv-store/internal';
-import { restoredGatewayKeys, restoredSessionSettings } from '@metad/metad-api/internal';
+import {
+  restoredGatewayKeys,
+  restoredSessionSettings,
+  UNCONFIRMED_RESTORE,
+  withRestoreHold,
+} from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
@@ -96,9 +101,6 @@ export interface Restored {
   readonly warning: string | null;
 }
 
-const GATEWAYS_KEPT =
-  'the gateway keys in the backup are valid again, including keys that were revoked after the backup was taken; check metadctl gateway list';
-
 const SESSIONS_DROPPED =
   `session tokens are no longer required from guests, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
   'to keep requiring them, restore the backup with metadctl restore --keep-sessions';
@@ -119,6 +121,8 @@ interface RestoredNode {
    */
   readonly keepsSessions?: boolean | undefined;
   readonly afterVersion?: Version | undefined;
+  /** Whether the new cluster serves guests and gateways without a confirmation. */
+  readonly trustsBackup?: boolean | undefined;
 }
 
 /** Restores a backup from a file or a pipe. A refused backup leaves nothing behind. Rejects with a StoreError. */
@@ -143,7 +147,7 @@ export async function restoreFrom(
  * nodes of the old cluster refuse this node. Blocks the thread. Throws a StoreError.
  */
 function restoreCluster(backup: string, target: RestoredNode): Restored {
-  const { dataDir, node, addr, keepsSessions, afterVersion } = target;
+  const { dataDir, node, addr, keepsSessions, afterVersion, trustsBackup } = target;
   let warning: string | null = null;
   const identity = { node, instance: randomUUID(), cluster: randomUUID() };
   const nodes = new Map([[node, { addr, instance: identity.instance }]]);
@@ -153,7 +157,7 @@ function restoreCluster(backup: string, target: RestoredNode): Restored {
     identity,
     afterVersion,
     membership: { configs: [[node]], nodes },
-    settings(before, level) {
+    settings(before, { featureLevel, version, time }) {
       const sessions = restoredSessionSettings(before);
       // Keep the records of past backups, so that the new cluster warns until it has its own backup at each
       // destination.
@@ -161,11 +165,11 @@ function restoreCluster(backup: string, target: RestoredNode): Restored {
         ([name]) => name === BACKUP_SETTING || name.startsWith(BACKUP_PLACE_SETTING),
       );
       const gateways = restoredGatewayKeys(before);
-      if (gateways.length > 0) warning = GATEWAYS_KEPT;
-      if (keepsSessions || level >= KEPT_SESSIONS_LEVEL)
-        return [...sessions, ...restoredIssuerSettings(before), ...records, ...gateways];
-      if (sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
-      return [];
+      const keeps = keepsSessions || featureLevel >= KEPT_SESSIONS_LEVEL;
+      if (!keeps && sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
+      const kept = keeps ? [...sessions, ...restoredIssuerSettings(before), ...records, ...gateways] : [];
+      const hold = { version, last_write: time > 0 ? new Date(time).toISOString() : null };
+      return withRestoreHold(kept, before, trustsBackup ? null : hold);
     },
   });
   return { ...restored, cluster: identity.cluster, warning };
@@ -183,16 +187,18 @@ export function refuseExistingData(
 
 /** Creates the data directory from a backup if the setting `restore` is given. Rejects with a StoreError. */
 export async function restoreIfAsked(
-  { restore, dataDir, id }: NodeConfig,
+  { restore, dataDir, id, trustBackup }: NodeConfig,
   { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
 ): Promise<void> {
   if (restore === null) return;
   refuseExistingData(dataDir);
   const { file, addr } = restore;
   const input = { path: file, interruption: () => signal };
-  const { version, cluster, backup, warning } = await restoreFrom(input, { dataDir, node: id, addr });
+  const target = { dataDir, node: id, addr, trustsBackup: trustBackup };
+  const { version, cluster, backup, warning } = await restoreFrom(input, target);
   logger.info({ cluster, version, backup: backup.version }, `restored ${inputName(file)} to a new cluster`);
   logger.info(ONE_RESTORE_ADVICE.join(' '));
+  if (!trustBackup) logger.warn(UNCONFIRMED_RESTORE.message);
   if (warning !== null) logger.warn(warning);
 }
 

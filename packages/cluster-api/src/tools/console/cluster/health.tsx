@@ -3,6 +3,7 @@ import { readGatewayFindings } from '../../shared/gateway-checks.ts';
 import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, testCluster, warningsOf } from '../../shared/health.ts';
 import { printable } from '../../shared/text.ts';
+import { findRestoreFindings } from '../../shared/unconfirmed-restore.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card } from '../parts/layout.tsx';
 import { count } from '../parts/text.tsx';
@@ -43,7 +44,11 @@ export function Health({ view }: { readonly view: ClusterView }) {
   const { client } = useSession();
   const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);
   const gateways = useGatewayFindings();
-  const tests = [...testCluster(view), ...gateways.filter(({ warning }) => !warning)];
+  const tests = [
+    ...testCluster(view),
+    ...findRestoreFindings(view),
+    ...gateways.filter(({ warning }) => !warning),
+  ];
   const failed = tests.filter(({ passed }) => !passed);
   const warnings = byRemedy([
     ...gateways.filter(({ warning }) => warning),

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { readGatewayFindings } from '../../shared/gateway-checks.ts';
 import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, findingOf, testCluster, warningsOf } from '../../shared/health.ts';
+import { findRestoreFindings } from '../../shared/unconfirmed-restore.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
@@ -20,7 +21,11 @@ export function checkCommand(options: ProgramOptions): Command {
   ).action((_: unknown, command: Command) =>
     withClient(command, options, async (session) => {
       const view = await readEndpoints(session);
-      const results = [...testCluster(view), findingOf('endpoints', view.split)];
+      const results = [
+        ...testCluster(view),
+        findingOf('endpoints', view.split),
+        ...findRestoreFindings(view),
+      ];
       const failed = results.filter(({ passed }) => !passed);
       const [gateways, guestFaults] = await Promise.all([
         readGatewayFindings(session.client.gateways, session),

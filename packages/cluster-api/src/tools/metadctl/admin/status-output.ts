@@ -22,6 +22,7 @@ import { awaitsSnapshot, isServing } from '../../shared/member-checks.ts';
 import { formatRoundTrip, roundTripOf } from '../../shared/round-trips.ts';
 import { slowNoteOf, slownessOf } from '../../shared/slow-nodes.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
+import { findRestoreFindings } from '../../shared/unconfirmed-restore.ts';
 import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
 interface StatusOptions {
@@ -98,6 +99,7 @@ function tableOf(
     ...(slow.length > 0
       ? [`requests that depend on ${listNodes(slow)} are delayed; metadctl check health shows what to do`]
       : []),
+    ...findRestoreFindings(view).map(({ fault }) => `${fault} with metadctl confirm-restore`),
     ...passedOver,
     ...(isOutranked && passedOver.length === 0
       ? [

@@ -23,6 +23,7 @@ import { encrypterFor } from './age-encryption.ts';
 import { dataDirectorySource, stateFileSource } from './backup-of-state.ts';
 import { backUp } from './backup-to-file.ts';
 import { backUpToTarget } from './backup-to-target.ts';
+import { confirmRestoreCommand, trustBackupOption } from './confirm-restore.ts';
 import { OBJECT_URL, targetAt } from './find-backup.ts';
 import { type ListFlags, list } from './list.ts';
 import { backupPlaceCommand, parsePlaceName } from './place-commands.ts';
@@ -41,6 +42,7 @@ export const BACKUP_COMMANDS = {
   backups: listCommand,
   'backup-place': backupPlaceCommand,
   restore: restoreCommand,
+  'confirm-restore': confirmRestoreCommand,
   verify: verifyCommand,
 };
 
@@ -305,6 +307,7 @@ function restoreCommand(options: ProgramOptions): Command {
         'The new cluster starts at a higher version, so that versions never decrease for clients',
       flagParser(integer({ min: 0, max: Number.MAX_SAFE_INTEGER - VERSION_STEP })),
     )
+    .addOption(trustBackupOption())
     .addOption(identityOption())
     .addOption(clusterOption())
     .action((source: string, flags: RestoreFlags) => restore(source, flags, options))
@@ -377,6 +380,8 @@ nodes with empty data directories and --standby, then run metadctl member add.
 The new cluster has one node. Nodes of the old cluster can't join it by mistake.
 Its versions are higher than before, so clients can continue to wait for
 changes. Existing data is never replaced.
+
+The new cluster serves no guest or gateway until you run metadctl confirm-restore.
 
 To restore a backup when a node starts, use metad --restore.
 `;

@@ -14,6 +14,8 @@ export interface Copy extends Survivor {
   readonly name: string;
   readonly file: string;
   readonly manifest: SnapshotManifest;
+  /** Whether the copy comes from a running node whose cluster may still accept writes. */
+  readonly hasLeader?: boolean;
 }
 
 /**

@@ -3,6 +3,7 @@ import type { NodeId } from '@metad/raft-core';
 import { inputName } from '../../../common/backup-streams/backup-input.ts';
 import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/for-tools.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
+import { CONFIRM_ADVICE } from './confirm-restore.ts';
 import { type BackupSourceFlags, backupFinder } from './find-backup.ts';
 
 export interface RestoreFlags extends BackupSourceFlags {
@@ -10,6 +11,7 @@ export interface RestoreFlags extends BackupSourceFlags {
   readonly id: NodeId;
   readonly advertise_cluster: string;
   readonly keep_sessions?: true;
+  readonly trust_backup?: true;
   readonly after_version?: Version;
 }
 
@@ -24,6 +26,7 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
     node: id,
     addr: advertise_cluster,
     keepsSessions: keep_sessions,
+    trustsBackup: flags.trust_backup,
     afterVersion: flags.after_version,
   });
   print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
@@ -36,5 +39,6 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
   print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
   print("  also pass the node's token and TLS settings, if it has any, for example with --config FILE");
   for (const line of ONE_RESTORE_ADVICE) print(line);
+  if (!flags.trust_backup) print(CONFIRM_ADVICE);
   if (restored.warning !== null) print(`WARNING: ${restored.warning}`);
 }

@@ -1,7 +1,8 @@
 import { copyFileSync, createReadStream } from 'node:fs';
 import { join } from 'node:path';
-import { StoreError } from '@metad/kv-store';
-import { namingFile, readSurvivor, type Survivor, verifyBackup } from '@metad/kv-store/internal';
+import { StateDatabase, StoreError } from '@metad/kv-store';
+import { namingFile, readSurvivor, verifyBackup } from '@metad/kv-store/internal';
+import { unconfirmedRestoreIn } from '@metad/metad-api/internal';
 import { withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { isStream } from '../../../common/backup-streams/descriptors.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -48,7 +49,7 @@ export async function backUpSurvivors(
     /** Returns why the source cannot be read, or null. */
     const read = async (name: string, file: string): Promise<string | null> => {
       try {
-        let known: Partial<Survivor> = {};
+        let known: Partial<Copy> = {};
         const trusted = copies.flatMap((copy) => (copy.doubt === null ? copy.file : []));
         if (/^https?:\/\//.test(name)) known = await downloadFrom(name, file, access);
         else if (isDataDirectory(name)) backUpDirectory(name, file, trusted);
@@ -103,7 +104,7 @@ function downloadFrom(
   url: string,
   file: string,
   { connection, options }: SourceAccess,
-): Promise<Partial<Survivor>> {
+): Promise<Partial<Copy>> {
   return withConnection({ ...connection, endpoints: url }, options, async ({ eachNode, client, signal }) => {
     const status = await (eachNode({ retries: false })[0]?.client ?? client).cluster.status({ signal });
     const refusal = (why: string) =>
@@ -121,7 +122,9 @@ function downloadFrom(
       throw refusal('has log entries that it has not applied, which may be acknowledged writes');
     // A node in quarantine provides a backup only if its data is intact. However, its disk may have been rolled back, so
     // the backup does not stand for that voter's log.
-    return status.state === 'Shutdown' ? { hasLostWrites: true } : { node: status.id };
+    return status.state === 'Shutdown'
+      ? { hasLostWrites: true }
+      : { node: status.id, hasLeader: !taking.local };
   });
 }
 
@@ -148,6 +151,19 @@ function describe(copy: Copy, verdict: string): string {
     ...(doubt === null ? [] : [`not eligible because ${DOUBTS[doubt]}`]),
   ];
   return printable(`${name} (${facts.join(', ')}) ${verdict}`);
+}
+
+/** This proof is not stored in the backup, because it expires with the next write, and the file can be restored much later. */
+const NOTHING_LOST =
+  'No write was lost. Unless the cluster has accepted writes since these copies were taken, add --trust-backup to the restore, which then needs no confirmation.';
+
+function awaitsConfirmation({ file }: Copy): boolean {
+  const state = StateDatabase.open(file);
+  try {
+    return state.read(unconfirmedRestoreIn) !== undefined;
+  } finally {
+    state.close();
+  }
 }
 
 async function saveChoice(
@@ -190,9 +206,13 @@ async function saveChoice(
   if (differing.every(([, relation]) => relation === 'unconfirmed' || relation === 'tooOld')) {
     await save(newest, {});
     const repeat = differing.length > 0 ? ' Then repeat any of the listed writes that you need.' : '';
-    return say(
+    say(
       printable(`Restore ${saving.file} with metadctl cluster restore, or with metadctl restore.${repeat}`),
     );
+    const isFrozen = [newest, ...others.keys()].every(({ hasLeader }) => !hasLeader);
+    if (unseenVoters.length === 0 && differing.length === 0 && isFrozen && !awaitsConfirmation(newest))
+      say(NOTHING_LOST);
+    return;
   }
   await saveAside(newest);
   throw new CommandError(

@@ -6,6 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { daysOption } from '../access/cert.ts';
 import { readRecord, refuseDuringRestore } from '../access/cluster-record.ts';
 import { clusterOption, identityOption, parseKeep, parsePeriod } from '../backups/backup-commands.ts';
+import { trustBackupOption } from '../backups/confirm-restore.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { connectionFlagsOf, type ProgramOptions } from '../framework/manage-command.ts';
@@ -162,8 +163,10 @@ export function clusterCommand(options: ProgramOptions): Command {
       new Option('--abandon', 'Cancel an unfinished restore, and keep the old cluster').conflicts([
         'checksum',
         'force',
+        'trust_backup',
       ]),
     )
+    .addOption(trustBackupOption())
     .addOption(identityOption())
     .addOption(clusterOption())
     .option(...NEW_PACKAGE)

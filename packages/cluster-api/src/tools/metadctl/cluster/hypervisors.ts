@@ -82,12 +82,14 @@ const INSTRUCTIONS = {
 
 /**
  * Prints the command that points a gateway at the voters. If this machine is a voter with the gateway of
- * `setup --bridge`, it also runs the command here.
+ * `setup --bridge`, it also runs the command here. `isForced` skips the command's check that a node accepts the gateway.
  */
 export async function tellHypervisors(
   situation: keyof typeof INSTRUCTIONS,
   cluster: KnownCluster,
+  { isForced = false } = {},
 ): Promise<void> {
+  const force = isForced ? ' --force' : '';
   const voters = votersOf(cluster.record);
   const endpoints = voters.map(endpointOf).join();
   let instruction = INSTRUCTIONS[situation].all;
@@ -95,7 +97,7 @@ export async function tellHypervisors(
     const machine = await cluster.machineAt(address);
     if (!machine.isLocal || !(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]'))) continue;
     const step = registerOwnGateway(cluster).then(() =>
-      machine.run('metad-gateway use "$NODES"', { NODES: endpoints }),
+      machine.run(`metad-gateway use "$NODES"${force}`, { NODES: endpoints }),
     );
     if (
       await cluster.attempt(
@@ -105,5 +107,5 @@ export async function tellHypervisors(
     )
       instruction = INSTRUCTIONS[situation].others;
   }
-  cluster.print(`\n${instruction}\n  metad-gateway use ${shellWord(endpoints)}\n`);
+  cluster.print(`\n${instruction}\n  metad-gateway use ${shellWord(endpoints)}${force}\n`);
 }

@@ -13,6 +13,7 @@ import { bucketFor, bucketIn, KEY, type Schedule } from './schedule-file.ts';
 
 export interface SourceFlags extends BackupSourceFlags {
   readonly checksum?: string;
+  readonly trust_backup?: true;
 }
 
 export interface Backup {

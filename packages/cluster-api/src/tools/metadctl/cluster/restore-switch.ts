@@ -1,6 +1,8 @@
 import { printable } from '../../shared/text.ts';
+import { unconfirmedRestoreOf } from '../../shared/unconfirmed-restore.ts';
 import type { ClusterRecord, RecordedNode } from '../access/cluster-record.ts';
 import { MemberChanges } from '../admin/member-changes.ts';
+import { CONFIRM_ADVICE } from '../backups/confirm-restore.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import { waitForNodes } from '../setup/form-cluster.ts';
@@ -30,7 +32,11 @@ export function noteProgress(changes: Partial<Restore['unfinished']>, cluster: K
  * The old nodes stop before the first new one starts. That costs the guests some
  * seconds, but no interruption can leave two clusters that take writes.
  */
-export async function switchClusters(plan: RestorePlan, machines: Machines, cluster: KnownCluster) {
+export async function switchClusters(
+  plan: RestorePlan & { readonly trustsBackup: boolean | undefined },
+  machines: Machines,
+  cluster: KnownCluster,
+) {
   const { nodes, cluster: id = '', restore } = cluster.record;
   const [first, ...others] = nodes as [RecordedNode, ...RecordedNode[]];
   const { machine, dataDir } = machines.at(first.address);
@@ -49,7 +55,10 @@ export async function switchClusters(plan: RestorePlan, machines: Machines, clus
       `node ${first.id} has lost the restored data; to restart the restore, run this command again`,
     );
   cluster.print(`node ${first.id} serves the new cluster ${id}, from version ${restore?.version}`);
-  await tellHypervisors('restored', cluster);
+  const isHeld = status.unconfirmed_restore !== undefined;
+  if (isHeld && plan.trustsBackup)
+    await cluster.withSession(({ client, signal }) => client.confirmRestore({ signal }), [first]);
+  await tellHypervisors('restored', cluster, { isForced: isHeld && !plan.trustsBackup });
 
   for (const node of others) {
     await setAside(node);
@@ -132,5 +141,7 @@ export async function finishRestore(
   cluster.print(
     `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your off-site storage again, and create new tokens for people and for Prometheus.`,
   );
+  const view = await cluster.view();
+  if (typeof view === 'string' || unconfirmedRestoreOf(view)) cluster.print(CONFIRM_ADVICE);
   if (schedule !== null && !isScheduled) throw new CommandError(`the cluster is restored, but ${advice}`);
 }

@@ -87,7 +87,7 @@ export async function restore(
     await agreesTo(rest, now, job);
     await noteProgress({ accepted: [...job.accepted] }, cluster);
     if (isStale) continue;
-    await switchClusters(rest, now, cluster);
+    await switchClusters({ ...rest, trustsBackup: flags.trust_backup }, now, cluster);
     if (added.length > 0) cluster.print(OWN_SETTINGS_ADVICE);
     return await finishRestore(schedule, now, cluster);
   }

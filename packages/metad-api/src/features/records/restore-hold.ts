@@ -1,0 +1,97 @@
+import { type Setting, writeOf } from '@metad/kv-store';
+import { GATEWAY_FLAG_SETTING, type SettingsReader } from '@metad/kv-store/internal';
+import type { UnconfirmedRestore } from '../../client/cluster-status.ts';
+import { type Problem, unavailable } from '../../core/http/problem.ts';
+import type { Replica } from '../../core/replica.ts';
+import type { ChangeFeed } from '../../core/wait/change-feed.ts';
+import type { Clock } from '../../core/wait/deadlines.ts';
+
+/**
+ * A restore writes this setting into the first state of the new cluster, and the confirmation removes it. With the prefix
+ * of gateway flags, the removal creates no version, and needs no new feature level.
+ */
+const HOLD_SETTING = `${GATEWAY_FLAG_SETTING}unconfirmed-restore`;
+
+export const CONFIRM_RESTORE = { type: 'setSettings', settings: [[HOLD_SETTING, '']] } as const;
+
+export const UNCONFIRMED_RESTORE = unavailable(
+  'this cluster was restored from a backup, and serves no guest or gateway until an admin runs metadctl confirm-restore',
+);
+
+const RETRY_MS = 500;
+
+export function unconfirmedRestoreIn(view: Pick<SettingsReader, 'setting'>): UnconfirmedRestore | undefined {
+  const text = view.setting(HOLD_SETTING);
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
+/**
+ * Adds the hold to the settings of a restored cluster, or removes it if `backup` is null. If the backup is of a cluster
+ * that was itself not confirmed, the earlier hold stays, because the grants are as old as that first backup.
+ */
+export function withRestoreHold(
+  kept: readonly Setting[],
+  before: readonly Setting[],
+  backup: UnconfirmedRestore | null,
+): Setting[] {
+  const others = kept.filter(([name]) => name !== HOLD_SETTING);
+  if (backup === null) return others;
+  return [...others, [HOLD_SETTING, new Map(before).get(HOLD_SETTING) ?? JSON.stringify(backup)]];
+}
+
+interface HoldParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
+  readonly clock: Clock;
+  readonly trustsBackup?: boolean | undefined;
+  readonly onUnconfirmedRestore?: (message: string) => void;
+  readonly onError?: (error: unknown, requestId: string) => void;
+}
+
+/**
+ * Keeps a restored cluster from acting on the grants in its backup until an admin has confirmed them. Since the backup,
+ * a key may have been revoked, and an address, a VLAN or a host may have passed to another tenant.
+ */
+export class RestoreHold {
+  readonly #parts: HoldParts;
+  readonly stop: () => void;
+  /** Only the first state of a cluster gets a hold, so the setting is not read again once it was found missing. */
+  #isConfirmed = false;
+  #isConfirming = false;
+  #hasRefused = false;
+
+  constructor(parts: HoldParts) {
+    this.#parts = parts;
+    const { clock, trustsBackup, onError = console.error } = parts;
+    const confirm = () => this.#confirm().catch((error) => onError(error, ''));
+    this.stop = trustsBackup ? clock.every(RETRY_MS, confirm) : () => undefined;
+  }
+
+  /** Returns the refusal of all guests and gateways, or null. This code runs for every read, outside a transaction. */
+  findProblem(): Problem | null {
+    if (this.#parts.trustsBackup || !this.#isHeld()) return null;
+    if (!this.#hasRefused) this.#parts.onUnconfirmedRestore?.(UNCONFIRMED_RESTORE.message);
+    this.#hasRefused = true;
+    return UNCONFIRMED_RESTORE;
+  }
+
+  #isHeld(): boolean {
+    const { feed } = this.#parts;
+    if (this.#isConfirmed || feed.version === 0) return false;
+    return feed.read((view, version) => {
+      if (unconfirmedRestoreIn(view) !== undefined) return true;
+      // An empty state proves nothing, because the node has yet to receive the cluster's state.
+      this.#isConfirmed = version > 0;
+      return false;
+    });
+  }
+
+  /** Confirms for the whole cluster, so that nodes without `trustsBackup` serve too. */
+  async #confirm(): Promise<void> {
+    if (this.#isConfirming || !this.#isHeld()) return;
+    this.#isConfirming = true;
+    await this.#parts.replica.propose(writeOf([CONFIRM_RESTORE])).finally(() => {
+      this.#isConfirming = false;
+    });
+  }
+}
