@@ -2918,7 +2918,7 @@ components:
           type:
             - string
             - "null"
-          description: Why the node has no cluster yet
+          description: Why the node has no cluster yet, or takes no part in it because it may be a copy
         removed:
           type: boolean
           description: Whether the node was removed from the cluster
@@ -3797,7 +3797,7 @@ components:
           type:
             - string
             - "null"
-          description: Why the node has no cluster yet
+          description: Why the node has no cluster yet, or takes no part in it because it may be a copy
         removed:
           type: boolean
           description: Whether the node was removed from the cluster

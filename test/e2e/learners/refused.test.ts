@@ -77,7 +77,17 @@ test('a copy serves nothing, and its /ready, its log and health give one reason'
   expect(cluster.process(FIRST).log).not.toContain('refuses');
 });
 
-test('so does a removed learner', async () => {
+test('the copy does not take the seat while its original restarts', async () => {
+  await cluster.stop(FIRST);
+  await cluster.kill9(COPY);
+  cluster.launch(COPY);
+  await refusalOf(COPY, IS_COPY);
+  await cluster.start(FIRST);
+  expect([await served(FIRST), await served(COPY)]).toEqual(['new', null]);
+  expect(cluster.process(FIRST).log).not.toContain('refuses');
+});
+
+test('a removed learner serves nothing either, and gives one reason', async () => {
   await manage().cluster.removeLearner(cluster.idOf(REMOVED));
   const reason = await refusalOf(REMOVED, WAS_REMOVED);
   expect(await served(REMOVED)).toBeNull();

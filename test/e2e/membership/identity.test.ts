@@ -63,7 +63,7 @@ async function expectWhole(key: string): Promise<void> {
   }
 }
 
-test('a copy of a running node is refused, and the node itself is not disturbed', async () => {
+test('a copy of a running node is refused, and does not take its seat while it restarts', async () => {
   const { addr, dataDir } = cluster.node(2);
   const before = (await cluster.metrics(1)).Ok;
   const copy = join(cluster.scratch('copy'), 'node-2');
@@ -88,6 +88,10 @@ test('a copy of a running node is refused, and the node itself is not disturbed'
     expect.stringContaining(`node 2 is running twice, at ${addr} and at 127.0.0.1:${peers}`),
   ]);
   await cluster.ready(2);
+  await cluster.stop(2);
+  await says(twin, /waits until a member reaches it at its recorded address/);
+  await cluster.write(1, 'while/stopped', 'written');
+  await cluster.start(2);
   await twin.end('SIGTERM');
   expect(twin.log, 'it never joined the cluster').not.toMatch(/leads|caught up/);
   const { current_term, membership_config } = (await cluster.metrics(1)).Ok;
@@ -109,12 +113,7 @@ test('a membership with a wrong address, where another node listens', async () =
   const advice =
     /this is node 9, not node 3: correct the address of node 3 with metadctl member move 3=HOST:PORT/;
   for (const id of [1, 2]) await says(cluster.process(id), advice);
-  await says(
-    moved,
-    new RegExp(
-      `look for this node at ${left}, but its address is ${found}; .*metadctl member move 3=${found}`,
-    ),
-  );
+  await says(moved, new RegExp(`knows node 3 at ${left}.*metadctl member move 3=${found}`));
 
   const second = await cluster.post(1, '/add-learner', [9, left]);
   expect([second.status, second.text]).toEqual([

@@ -138,11 +138,14 @@ describe('move', () => {
 
   test('one command tells a node all new addresses, and the next leader records them', async () => {
     await moveAll();
-    const { output } = await metadctl('status', ...cluster.endpoints(1));
-    expect(output).toMatch(/the cluster has no leader/);
+    await expect
+      .poll(async () => (await metadctl('status', ...cluster.endpoints(1))).output)
+      .toContain(`run metadctl member move 1=${cluster.node(1).addr} (list all moved nodes`);
     await expect
       .poll(() => cluster.process(2).log)
-      .toMatch(new RegExp(`look for this node at .*; run metadctl member move 2=${cluster.node(2).addr}`));
+      .toMatch(
+        new RegExp(`takes no part in the cluster.* run metadctl member move 2=${cluster.node(2).addr}`),
+      );
     expect(await metadctlOk('member', 'move', ...moves(), ...cluster.endpoints(1))).toBe(
       `sent the new addresses to 127.0.0.1:${cluster.node(1).ports.manage}\nthe cluster has recorded the new addresses\n`,
     );

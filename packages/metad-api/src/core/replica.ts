@@ -105,9 +105,7 @@ export interface ReplicaStatus {
   readonly hasLeader: boolean;
   /** Why this node is no longer a member of its cluster, and what to do. Null or absent if it is a member. */
   readonly removal?: string | null;
-  /**
-   * Why this node has no cluster yet, and what to do. Null or absent if it has a cluster, or waits to be added to one.
-   */
+  /** Why this node cannot bootstrap its cluster yet, or is held as a possible copy, and what to do. */
   readonly waitsFor?: string | null;
   /**
    * Describes the lack of free disk space that keeps this node from applying changes. Null or absent if there is none.

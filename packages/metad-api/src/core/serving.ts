@@ -5,7 +5,7 @@ export type Serving =
   | { readonly state: 'caughtUp' | 'lastKnown'; readonly reason?: undefined }
   | {
       readonly state: 'unavailable';
-      readonly reason: 'quarantined' | 'damaged' | 'removed' | 'noCluster' | 'catchingUp';
+      readonly reason: 'quarantined' | 'damaged' | 'removed' | 'catchingUp';
       /** The cause and the remedy, for operators. */
       readonly detail?: string | undefined;
     };
@@ -31,7 +31,7 @@ export function servingOf(facts: ServingFacts): Serving {
   if (removal || facts.isRemoved) return { state, reason: 'removed', detail: removal ?? undefined };
   if (facts.caughtUp) return CAUGHT_UP;
   if (facts.showsLastState) return LAST_KNOWN;
-  return waitsFor ? { state, reason: 'noCluster', detail: waitsFor } : { state, reason: 'catchingUp' };
+  return { state, reason: 'catchingUp', detail: waitsFor ?? undefined };
 }
 
 /** The messages for the clients of a node that does not serve. */
@@ -39,7 +39,6 @@ export const NOT_SERVING = {
   quarantined: 'this node is quarantined and serves no requests: ask another one',
   damaged: 'the state of this node is damaged and being repaired: ask another one',
   removed: 'this node was removed from its cluster: ask another one',
-  noCluster: 'this node has not caught up yet',
   catchingUp: 'this node has not caught up yet',
 } as const;
 

@@ -10,7 +10,7 @@ const FACTS = [
   [{ isRemoved: true }, 'removed'],
   [{ caughtUp: true }, 'caughtUp'],
   [{ showsLastState: true }, 'lastKnown'],
-  [{ waitsFor: 'other nodes' }, 'noCluster'],
+  [{ waitsFor: 'other nodes' }, 'catchingUp'],
 ] as const;
 
 test('in every combination of facts, the most severe one decides whether a node serves', () => {

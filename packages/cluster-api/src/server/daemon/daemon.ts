@@ -159,7 +159,7 @@ export class Daemon {
     return new Promise((resolve) => {
       const check = (): void => {
         const { reason = 'catchingUp' } = servingOf(node.state);
-        if (reason !== 'catchingUp' || !isAlone()) resolve(false);
+        if (reason !== 'catchingUp' || node.state.waitsFor !== null || !isAlone()) resolve(false);
       };
       node.onState(check);
       check();
@@ -174,6 +174,7 @@ export class Daemon {
     const { spareBytes, reserveBytes } = reserve.space;
     store.log.flagAsInUse();
     store.reserveLog(spareBytes - reserveBytes);
+    if (parts.ownMembership === null) parts.place.start();
     transport.start();
     parts.dataChecks.start();
     node.start();

@@ -31,6 +31,7 @@ import { CatchUpMark } from '../node/membership/catch-up-mark.ts';
 import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { LearnerMembership } from '../node/membership/learner-membership.ts';
+import { OwnPlace } from '../node/membership/own-place.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import { DelayMeter } from '../node/slowness/delay-meter.ts';
 import type { SlownessWatch } from '../node/slowness/slowness-watch.ts';
@@ -77,6 +78,7 @@ export class NodeParts {
   } as const;
   readonly store: Store;
   readonly self: OwnIdentity;
+  readonly place: OwnPlace;
   readonly catchUpMark: CatchUpMark;
   readonly state: StateDatabase;
   /** The disk space that this node keeps free. */
@@ -138,6 +140,7 @@ export class NodeParts {
       node: () => this.node,
       transport: () => this.transport,
     });
+    this.place = new OwnPlace(this, { ...options, identity: () => this.#gate.identity() });
     this.catchUpMark = new CatchUpMark(config.dataDir, { hasCluster: this.self.current.cluster !== null });
     this.#nodeKey = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
     this.#gate = new PeerGate(this, {
@@ -246,6 +249,7 @@ export class NodeParts {
       start: config.start,
       dataDir: config.dataDir,
       mark: this.catchUpMark,
+      placeFile: this.place.file,
       node: this.node,
       state: this.#replicatedState,
       voterLists: this.#voterLists,
@@ -294,6 +298,7 @@ export class NodeParts {
       patienceTicks: Math.ceil(config.limits.proposeTimeoutMs / tickMs),
       lastStateTicks: Math.ceil(config.limits.lastStateAfterMs / tickMs),
       mustCatchUp: () => this.catchUpMark.isSet,
+      isHeld: () => this.place.isHeld,
       maxInflightProposals: config.limits.maxInflightProposals,
       onFault: (error) => {
         if (error instanceof LostCommitError)

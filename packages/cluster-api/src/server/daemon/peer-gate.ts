@@ -12,6 +12,7 @@ import type { DataChecks } from '../node/integrity/data-checks.ts';
 import { admitPeer } from '../node/membership/admit-peer.ts';
 import { diskRollbackMessage } from '../node/membership/data-directory.ts';
 import type { OwnIdentity } from '../node/membership/identity.ts';
+import type { OwnPlace } from '../node/membership/own-place.ts';
 import type { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { LinkDirection, PeerEvent, PeerEventLog } from '../peers/events.ts';
@@ -20,8 +21,12 @@ import { OtherClusterNodes } from '../peers/other-cluster-nodes.ts';
 import type { PeerHandlers, PeerTransport, SpeedHandlers } from '../peers/transport.ts';
 import type { Quarantine } from './quarantine.ts';
 
+const UNCONFIRMED =
+  'this node has a new machine or address, so it waits until a member reaches it at its recorded address';
+
 interface PeerGateParts {
   readonly self: OwnIdentity;
+  readonly place: Pick<OwnPlace, 'isConfirmed' | 'confirm' | 'checkSuccessor'>;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly peerDisks: RememberedDisks;
@@ -115,6 +120,7 @@ export class PeerGate {
       speed: parts.slownessWatch,
       notMember: (without) => parts.node.peerEvents.notMember(without),
       otherCluster: (peer) => parts.node.peerEvents.otherCluster(peer),
+      movedTo: (addr) => parts.place.checkSuccessor(addr),
       unreachable: (peer) => parts.node.peerEvents.unreachable(peer),
       down: (peer) => {
         const { node, transport } = parts;
@@ -133,13 +139,15 @@ export class PeerGate {
   }
 
   /**
-   * Checks the peer, and then this node's own disk. The peer reports how much data it last knew this node to have. If
+   * Checks the peer, and then this node's own place and disk. The peer reports how much data it last knew this node to have. If
    * the disk has less, it was rolled back, and this node must not take part in the cluster.
    */
   #admit(peer: PeerIdentity, direction: LinkDirection): Admission {
-    const { self, node, peerDisks, quarantine } = this.#parts;
+    const { self, place, node, peerDisks, quarantine } = this.#parts;
     const admission = admitPeer(self.current, peer, node.status());
     if (admission.type === 'refused') return admission;
+    if (direction === 'accepted') place.confirm();
+    if (!place.isConfirmed) return { type: 'refused', reason: UNCONFIRMED, without: null };
     const loss = peerDisks.describeLoss(peer, self.current.instance);
     if (loss === null) return admission;
     // Quarantine is final, and anyone can connect to this port. So only a peer that this node has dialled at a member's

@@ -338,6 +338,7 @@ class Transport extends LinkRouting implements TcpTransport {
       this.#onEvent({ type: 'linkRefused', node, direction: 'dialled', remote, reason });
       if (outcome.without !== null) this.#handlers.notMember(outcome.without);
       if (outcome.isOtherCluster) this.#handlers.otherCluster?.(node);
+      if (outcome.movedTo !== undefined) this.#handlers.movedTo?.(outcome.movedTo);
     }
     // The peer is considered down only if no link is left and a new dial has failed. One closed link is not a sign of a
     // crash, because a proxy may carry only one of the two directions.
@@ -349,7 +350,8 @@ class Transport extends LinkRouting implements TcpTransport {
   /** Refuses a second process with the identity of a member, if the first one runs at the member's address. */
   #admitDialler(identity: PeerIdentity): Admission {
     const peer = this.#peers.get(identity.node);
-    const duplicate = checkDuplicateProcess(identity, peer?.links.dialled?.peer, peer?.record?.addr);
+    const recorded = { addr: peer?.record?.addr, membership: this.#membership };
+    const duplicate = checkDuplicateProcess(identity, peer?.links.dialled?.peer, recorded);
     return duplicate ?? this.#handlers.admit(identity, 'accepted');
   }
 

@@ -58,6 +58,8 @@ export interface PeerHandlers {
   notMember(without: LogId): void;
   /** A node of another cluster has responded at the address of this member. */
   otherCluster?(peer: NodeId): void;
+  /** A member has refused this node, because it has a link with another process of this node at `addr`. */
+  movedTo?(addr: string): void;
   /** A connection broke or could not be opened, or messages were dropped. The peer may have missed some. */
   unreachable(peer: NodeId): void;
   /** No link with the peer is left, and a dial has failed. Its process has probably ended. */

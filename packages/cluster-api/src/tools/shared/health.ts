@@ -32,7 +32,7 @@ import {
 } from './member-checks.ts';
 import { findShortTimeouts } from './round-trips.ts';
 import { findSlowFault } from './slow-nodes.ts';
-import { formatBytes } from './text.ts';
+import { formatBytes, printable } from './text.ts';
 
 // The health tests and warnings of a cluster. They are derived from the view in cluster-view.ts and the checks in
 // member-checks.ts. `metadctl check health`, `status --wait`, the `member` commands and the console all use these three
@@ -93,11 +93,16 @@ export function findingOf(test: string, found: Fault | null): Finding {
 
 /** Returns a fault if the queried node is no longer a member: it was removed, or left behind by a restore. */
 export function findNonMemberFault(view: ClusterView): Fault | null {
-  const { id, removed, left_behind } = view.asked;
+  const { id, removed, left_behind, waits_for, serving, current_term, current_leader } = view.asked;
   if (left_behind)
     return {
       fault: `node ${id} is left over from an earlier cluster: the nodes that it knows as voters now belong to a different cluster, for example after a restore`,
       remedy: `start node ${id} with --standby (instead of initial_cluster) and a new, empty data directory. Do not delete the old directory. Then run metadctl member add ${id} ADDRESS against a voter of the new cluster`,
+    };
+  if (waits_for && serving === 'catchingUp' && current_term > 0 && current_leader === null)
+    return {
+      fault: `node ${id} reports: ${printable(waits_for)}`,
+      remedy: 'follow that advice, which "Copies of a node" in docs/operations/add-a-node.md explains',
     };
   if (!removed && !hasMissedRemoval(view)) return null;
   return {

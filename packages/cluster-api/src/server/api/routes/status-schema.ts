@@ -160,7 +160,10 @@ const TYPED = {
     .nullable()
     .describe('The last log entry replicated to each member. Only the leader reports this field'),
   cluster: z.string().nullable().describe('The id of the cluster. Null: the node has none yet'),
-  waits_for: z.string().nullable().describe('Why the node has no cluster yet'),
+  waits_for: z
+    .string()
+    .nullable()
+    .describe('Why the node has no cluster yet, or takes no part in it because it may be a copy'),
   removed: z.boolean().describe('Whether the node was removed from the cluster'),
   left_behind: z
     .boolean()

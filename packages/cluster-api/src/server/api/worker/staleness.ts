@@ -21,10 +21,11 @@ export function logStaleness(
   let loggedCause: string | null = null;
   setInterval(() => {
     const status = replica.status();
-    // A node that is stopping, damaged or quarantined, or has no cluster, serves nothing, and has logged why.
+    // A node that is stopping, damaged or quarantined, or waits for its cluster, serves nothing, and has logged why.
     const { reason } = servingOf(status);
     if (
       status.isStopping ||
+      status.waitsFor ||
       reason === 'damaged' ||
       reason === 'quarantined' ||
       status.memberHosts?.length === 0

@@ -23,6 +23,8 @@ interface Running {
  * Records new addresses of members from an operator. Asks the leader to record them until the membership contains them.
  */
 export class MovedMembers {
+  /** The last address that an operator has given for each member, even if it is the recorded one. */
+  readonly given: Map<NodeId, string>;
   readonly #addresses: NewAddresses;
   readonly #logger: Logger;
   #running: Running | null = null;
@@ -31,6 +33,7 @@ export class MovedMembers {
   /** Reads the addresses that an earlier process has saved. Throws a StoreError if the file can't be read. */
   constructor(dataDir: string, logger: Logger) {
     this.#addresses = new NewAddresses(dataDir);
+    this.given = new Map(this.#addresses.pending);
     this.#logger = logger;
   }
 
@@ -60,6 +63,7 @@ export class MovedMembers {
     const { membership } = this.#running.node.status().membership;
     for (const id of addresses.keys()) if (!trustedNodes(membership).has(id)) return id;
     this.#addresses.add(addresses, membership);
+    for (const [id, addr] of addresses) this.given.set(id, addr);
     this.#logger.info({ addresses: Object.fromEntries(addresses) }, 'received new addresses of members');
     void this.#askLeader(this.#running);
     return null;

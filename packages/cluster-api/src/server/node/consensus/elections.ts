@@ -19,7 +19,7 @@ export type TransferOutcome = 'transferred' | 'notLeader' | 'noTarget' | 'timedO
 export class Elections {
   readonly #loop: TurnLoop;
   readonly #raft: Raft;
-  readonly #options: Pick<NodeOptions, 'raft' | 'meter' | 'tickMs'>;
+  readonly #options: Pick<NodeOptions, 'raft' | 'meter' | 'tickMs' | 'isHeld'>;
   #first: FirstElection;
 
   constructor(loop: TurnLoop, raft: Raft, options: NodeOptions) {
@@ -44,11 +44,13 @@ export class Elections {
 
   campaignIfAlone(): void {
     const isAlone = voters(this.#raft.place().membership.membership).size === 1;
-    if (isAlone) this.#loop.enter(() => this.#raft.campaign());
+    if (isAlone && !this.#options.isHeld?.()) this.#loop.enter(() => this.#raft.campaign());
   }
 
-  /** Must be called inside the loop, after Raft's tick. */
+  /** Advances Raft's timers, unless the node is held. Must be called inside the loop. */
   tick(): void {
+    if (this.#options.isHeld?.()) return;
+    this.#raft.tick();
     if (this.#first.isDue(this.#raft.place())) this.#raft.campaign();
   }
 

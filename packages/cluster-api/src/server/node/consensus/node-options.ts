@@ -40,6 +40,8 @@ export interface NodeOptions {
   readonly lastStateTicks: number;
   /** Whether the stored state may be from before this node was added: see `CatchUpMark`. Default: it is not. */
   readonly mustCatchUp?: () => boolean;
+  /** Whether this node must start no election, because it may be a copy: see `OwnPlace`. Default: it may start one. */
+  readonly isHeld?: () => boolean;
   /** More calls than this are refused as `overloaded`. */
   readonly maxInflightProposals: number;
   /** Called after a broken invariant or a disk failure. The node has stopped, and the process must exit. */

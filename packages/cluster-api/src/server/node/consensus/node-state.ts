@@ -35,7 +35,7 @@ export interface NodeState {
    * node, which then is considered removed. null: it is not refused, or a leader is known.
    */
   readonly refusal: string | null;
-  /** Why this empty node has no cluster yet, and what to do. null: it has a cluster, or waits to be added. */
+  /** Why this node cannot bootstrap its cluster yet, or is held as a possible copy, and what to do. Otherwise null. */
   readonly waitsFor: string | null;
   /** Why this node cannot store the leader's entries on its full disk. null: it can. */
   readonly lackOfSpace: string | null;
@@ -125,8 +125,8 @@ export class StateTracker {
 
   tick(): void {
     const { lastStateTicks, hasState } = this.#options;
-    const { caughtUp, leader, damage, isRemoved } = this.#current;
-    if (caughtUp || damage !== null || isRemoved || this.#refusal !== null) return;
+    const { caughtUp, leader, damage, isRemoved, waitsFor } = this.#current;
+    if (caughtUp || damage !== null || waitsFor !== null || isRemoved || this.#refusal !== null) return;
     this.#leaderlessTicks =
       leader === null || obstacleOf(this.#current) !== null ? this.#leaderlessTicks + 1 : 0;
     const isTooLong = lastStateTicks > 0 && this.#leaderlessTicks === lastStateTicks;

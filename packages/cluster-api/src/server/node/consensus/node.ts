@@ -433,7 +433,6 @@ export class Node {
     this.#tick += 1;
     this.#loop.enter(() => {
       this.#driver.retry();
-      this.#raft.tick();
       this.#elections.tick();
       if (!this.defersTimeouts) {
         this.#proposals.expire(this.#tick);

@@ -50,8 +50,8 @@ export class OwnIdentity {
     const { instance, cluster } = this.#identity;
     const { membership } = store.initialState().memberships.at(-1) ?? { membership: EMPTY_MEMBERSHIP };
     logger.info({ cluster, instance }, describeStart(this.#identity, founders !== null));
-    const warnings = startWarnings(this.#identity, { config, membership, advertise });
-    for (const warning of warnings) logger.warn(warning);
+    const ignored = cluster === null ? null : describeIgnoredStart(config.start, membership);
+    if (ignored !== null) logger.warn(ignored);
   }
 
   get current(): NodeIdentity {
@@ -220,25 +220,4 @@ export function describeIgnoredStart(start: Start, membership: Membership): stri
     ? null
     : `initial_cluster has no effect, because this node already belongs to a cluster with the members ${memberList}; ` +
         'if their addresses have changed, run metadctl member move';
-}
-
-/** Returns warnings about settings that differ from the membership. */
-export function startWarnings(
-  { node, cluster }: NodeIdentity,
-  options: {
-    readonly config: Pick<NodeConfig, 'start'>;
-    readonly membership: Membership;
-    readonly advertise: string;
-  },
-): string[] {
-  const { config, membership, advertise } = options;
-  const ignored = cluster === null ? null : describeIgnoredStart(config.start, membership);
-  const warnings = ignored === null ? [] : [ignored];
-  const recorded = membership.nodes.get(node)?.addr;
-  if (recorded === undefined || recorded === advertise || config.start.type === 'invited') return warnings;
-  const command = `metadctl member move ${node}=${advertise} (list all moved nodes in a single command)`;
-  return [
-    ...warnings,
-    `the other nodes look for this node at ${recorded}, but its address is ${advertise}; run ${command}`,
-  ];
 }

@@ -14,11 +14,13 @@ import type { VoterLists } from '../learners/voter-lists.ts';
 import type { CatchUpMark } from './catch-up-mark.ts';
 import { IdentityError } from './identity.ts';
 import { firstVoterList, openLearnerKey, SavedVoterList } from './learner-files.ts';
+import type { PlaceFile } from './place-file.ts';
 
 export interface LearnerMembershipOptions {
   readonly start: InvitedStart;
   readonly dataDir: string;
   readonly mark: Pick<CatchUpMark, 'refusal' | 'set'>;
+  readonly placeFile: PlaceFile;
   readonly node: Node;
   readonly state: Omit<ReplicatedState, 'applied'>;
   readonly voterLists: Pick<VoterLists, 'last'>;
@@ -59,7 +61,7 @@ export class LearnerMembership {
       addresses,
       hasCaughtUp: () => options.node.state.caughtUp,
       onDial: (addr, problem) => this.#logDial(addr, problem),
-      onRefused: (reason) => this.#takeRefusal(reason),
+      onRefused: (reason, isCopy) => this.#takeRefusal(reason, isCopy),
     });
   }
 
@@ -71,6 +73,7 @@ export class LearnerMembership {
     });
     const reason = this.#options.mark.refusal;
     if (reason === null) return;
+    if (this.#options.placeFile.isCopy) this.transport.stopDialling();
     logger.warn(
       `the cluster refused this node before the node restarted, so the node serves nothing until it is admitted: ${reason}`,
     );
@@ -111,6 +114,7 @@ export class LearnerMembership {
   #noteAdmission(): void {
     this.#loggedRefusal = null;
     try {
+      this.#options.placeFile.settle();
       this.#warnOfLeaving();
     } catch (error) {
       // This code runs inside the consensus loop, so it must not throw.
@@ -157,22 +161,30 @@ export class LearnerMembership {
    * Handles the cluster's refusal. A node that has never joined exits, so that whoever started it sees why. Any other
    * node stays up to say why it serves nothing.
    */
-  #takeRefusal(reason: string): void {
+  #takeRefusal(reason: string, isCopy: boolean): void {
     const { node, clusterId, logger } = this.#options;
     if (clusterId() === null) {
       node.fail(new IdentityError(`the cluster refuses this node: ${reason}`));
       return;
     }
-    this.#setRefusal(reason);
+    this.#setRefusal(reason, isCopy);
     if (this.#loggedRefusal !== reason)
       logger.error(`the cluster refuses this node, so the node serves nothing: ${reason}`);
     this.#loggedRefusal = reason;
     node.peerEvents.refusal(reason);
   }
 
-  #setRefusal(reason: string): void {
+  /**
+   * A copy gives up for good, or it would take the seat when its original restarts. A learner that is at its usual place
+   * is the original, so it keeps trying.
+   */
+  #setRefusal(reason: string, isCopy: boolean): void {
+    const { mark, placeFile } = this.#options;
     try {
-      this.#options.mark.set('refused', reason);
+      mark.set('refused', reason);
+      if (!isCopy || !placeFile.isKnown || placeFile.isUnchanged) return;
+      placeFile.markAsCopy();
+      this.transport.stopDialling();
     } catch (error) {
       this.#options.node.fail(error);
     }

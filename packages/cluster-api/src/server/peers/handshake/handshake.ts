@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { compareLogId, type LogId, type NodeId, type NodeRecord } from '@metad/raft-core';
+import { readNodeAddress } from '../../../common/values/address.ts';
 import {
   chooseProtocol,
   explainOldOffer,
@@ -136,7 +137,8 @@ export function checkUpgrade(options: {
   const admission = options.admit(peer);
   if (admission.type === 'refused') {
     const refusal = refuse(409, printable(admission.reason), peer.node);
-    const { without } = admission;
+    const { without, movedTo } = admission;
+    if (movedTo !== undefined) return { ...refusal, headers: sign({ [MOVED_TO]: movedTo }) };
     return without === null
       ? refusal
       : { ...refusal, headers: sign({ [MEMBERSHIP_WITHOUT_PEER]: logIdText(without) }) };
@@ -168,8 +170,10 @@ export function checkSameCluster(
 }
 
 /** Reads why the dialling node was refused. The caller must have verified the signature of the headers. */
-export function readRefusal(headers: IncomingHttpHeaders): Pick<RefusedPeer, 'without' | 'isOtherCluster'> {
+export function readRefusal(headers: IncomingHttpHeaders): Omit<RefusedPeer, 'type' | 'reason'> {
   const without = readLogIdText(headers[MEMBERSHIP_WITHOUT_PEER]);
+  const movedTo = readNodeAddress(String(headers[MOVED_TO]));
+  if (movedTo !== null) return { without, movedTo };
   return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
 }
 
@@ -190,6 +194,7 @@ const TO_INSTANCE = 'x-metad-to-instance';
 const TO_MEMBERSHIP = 'x-metad-to-membership';
 const IDENTIFY = 'x-metad-identify';
 const OTHER_CLUSTER = 'x-metad-other-cluster';
+const MOVED_TO = 'x-metad-moved-to';
 /** In a refusal: the log id of a committed membership that does not contain the dialling node. */
 const MEMBERSHIP_WITHOUT_PEER = 'x-metad-without';
 export const TOKEN_ADVICE = 'start both nodes with the same cluster_token';
@@ -270,7 +275,7 @@ export function isExpectedInstance(
 export function checkDuplicateProcess(
   peer: PeerIdentity,
   atAddress: PeerIdentity | undefined,
-  addr: string | undefined,
+  { addr, membership }: { readonly addr: string | undefined; readonly membership: LogId },
 ): RefusedPeer | null {
   if (atAddress === undefined || atAddress.instance !== peer.instance || atAddress.run === peer.run)
     return null;
@@ -278,5 +283,6 @@ export function checkDuplicateProcess(
   const reason =
     `node ${node} is running twice: at ${addr}, and here on a copy of its data directory; stop this process and never start ` +
     `that copy again. If you want to move the node here instead, stop the other process and ${moveAdvice(node)}`;
-  return { type: 'refused', reason, without: null };
+  const knowsBetter = addr !== undefined && compareLogId(membership, peer.membership) > 0;
+  return { type: 'refused', reason, without: null, ...(knowsBetter && { movedTo: addr }) };
 }

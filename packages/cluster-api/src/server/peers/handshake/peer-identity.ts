@@ -70,6 +70,8 @@ export interface RefusedPeer {
   readonly without: LogId | null;
   /** Set if the two nodes belong to different clusters. */
   readonly isOtherCluster?: true;
+  /** Where the refused node's member runs, according to a later membership than the refused node knows. */
+  readonly movedTo?: string;
 }
 
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {

@@ -26,7 +26,7 @@ export interface VoterLinksOptions {
   /** Reports why a dial has failed, or with null that it has succeeded. */
   readonly onDial: (addr: string, problem: string | null) => void;
   /** Called when the cluster has refused this learner. The learner keeps dialling, because it may be admitted later. */
-  readonly onRefused: (reason: string) => void;
+  readonly onRefused: (reason: string, isCopy: boolean) => void;
 }
 
 const ignore = (): void => undefined;
@@ -154,7 +154,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     if (decision.type !== 'admitted') {
       conclude('refused');
       this.#closeAll('the cluster has refused this node');
-      return onRefused(printable(decision.reason));
+      return onRefused(printable(decision.reason), decision.isCopy === true);
     }
     this.#invitation = null;
     if (signal.aborted || !hasKey(trust.voterList, voter.peer.instance))

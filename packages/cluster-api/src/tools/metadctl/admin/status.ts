@@ -171,7 +171,7 @@ function findProblem(view: EndpointsView): string | null {
   const { asked, leader, split, hasQuorum } = view;
   if (split !== null) return describeSplit(split);
   const nonMemberFault = findNonMemberFault(view);
-  if (asked.left_behind && nonMemberFault !== null)
+  if ((asked.left_behind || asked.waits_for) && nonMemberFault !== null)
     return `${nonMemberFault.fault}; ${nonMemberFault.remedy}`;
   if (asked.removed)
     return (
