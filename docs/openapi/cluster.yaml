@@ -1057,6 +1057,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:

@@ -4843,6 +4843,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -4974,6 +4978,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -5101,6 +5109,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -5407,6 +5419,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -5537,6 +5553,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -5672,6 +5692,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -5987,6 +6011,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -6125,6 +6153,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -6259,6 +6291,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -6582,6 +6618,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -6720,6 +6760,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -6862,6 +6906,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -7149,6 +7197,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -7280,6 +7332,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -7416,6 +7472,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -8550,6 +8610,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -8684,6 +8748,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -9338,6 +9406,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -9461,6 +9533,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -10040,6 +10116,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -10169,6 +10249,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -10301,6 +10385,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -10688,6 +10776,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -10820,6 +10912,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -11089,6 +11185,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -11965,6 +12065,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -12095,6 +12199,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -12247,6 +12355,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -13117,10 +13229,8 @@ paths:
                 type: string
   /v1/rollout/{version}:
     get:
-      operationId: getRollout
       tags:
         - clients
-      summary: "Show the rollout of a version: which affected hosts were sent its changes, or have applied them"
       security:
         - {}
         - token:
@@ -13128,6 +13238,16 @@ paths:
         - token:
             - rules
       parameters:
+        - name: wait
+          in: query
+          description: Wait until the rollout is complete or superseded, or a host has failed
+          schema:
+            type: boolean
+        - name: timeout
+          in: query
+          description: "Seconds to wait. Default: 25"
+          schema:
+            type: number
         - name: Accept
           in: header
           description: The format of the response. Without this header, the response is plain text
@@ -13178,18 +13298,18 @@ paths:
             type: integer
             minimum: 1
             maximum: 31536000
-            description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period does not cause the state `unknown` for any host
+            description: Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host
           required: false
-          description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period does not cause the state `unknown` for any host
+          description: Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host
           name: active
           in: query
         - schema:
             type: integer
             minimum: 1
             maximum: 31536000
-            description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long
+            description: The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long
           required: false
-          description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long
+          description: The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long
           name: pause
           in: query
         - schema:
@@ -13227,6 +13347,370 @@ paths:
           required: false
           name: max_lag
           in: query
+      operationId: getRollout
+      summary: "Show the rollout of a version: which affected hosts were sent its changes, or have applied them"
+      responses:
+        "200":
+          description: The hosts in each state
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Rollout"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Rollout"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/delivery:
+    get:
+      tags:
+        - clients
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: wait
+          in: query
+          description: Wait until the rollout is complete or superseded, or a host has failed
+          schema:
+            type: boolean
+        - name: timeout
+          in: query
+          description: "Seconds to wait. Default: 25"
+          schema:
+            type: number
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: array
+            items:
+              type: string
+              enum:
+                - delivered
+                - behind
+                - idle
+                - unknown
+                - applied
+                - failed
+            description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          required: false
+          description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          style: form
+          explode: false
+          name: state
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Requires the hosts to report that they have applied the version
+          required: false
+          description: Requires the hosts to report that they have applied the version
+          name: applied
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 31536000
+            description: Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host
+          required: false
+          description: Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host
+          name: active
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 31536000
+            description: The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long
+          required: false
+          description: The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long
+          name: pause
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: true
+          name: version
+          in: query
+      operationId: getDeliveryRoot
+      summary: Show which readers of a path were sent it at a version or later, or have applied it
+      responses:
+        "200":
+          description: The hosts in each state
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Rollout"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Rollout"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/delivery/{path}:
+    get:
+      tags:
+        - clients
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: wait
+          in: query
+          description: Wait until the rollout is complete or superseded, or a host has failed
+          schema:
+            type: boolean
+        - name: timeout
+          in: query
+          description: "Seconds to wait. Default: 25"
+          schema:
+            type: number
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: array
+            items:
+              type: string
+              enum:
+                - delivered
+                - behind
+                - idle
+                - unknown
+                - applied
+                - failed
+            description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          required: false
+          description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          style: form
+          explode: false
+          name: state
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Requires the hosts to report that they have applied the version
+          required: false
+          description: Requires the hosts to report that they have applied the version
+          name: applied
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 31536000
+            description: Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host
+          required: false
+          description: Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host
+          name: active
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 31536000
+            description: The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long
+          required: false
+          description: The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long
+          name: pause
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: true
+          name: version
+          in: query
+      operationId: getDelivery
+      summary: Show which readers of a path were sent it at a version or later, or have applied it
       responses:
         "200":
           description: The hosts in each state
@@ -13967,6 +14451,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -14110,6 +14598,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -14533,6 +15025,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -14719,6 +15215,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -15168,6 +15668,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -15366,6 +15870,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -15489,6 +15997,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -15714,6 +16226,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -15929,6 +16445,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -16069,6 +16589,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -16374,6 +16898,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -16606,6 +17134,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -16715,6 +17247,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -17773,6 +18309,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -18013,6 +18553,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -18166,6 +18710,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -18412,6 +18960,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -18511,6 +19063,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -18630,6 +19186,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -18736,6 +19296,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -19108,6 +19672,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -19217,6 +19785,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -20913,6 +21485,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -21007,6 +21583,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:
@@ -21207,6 +21787,10 @@ paths:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
             X-Metad-Undo:
               description: '"none" if the write cannot be undone'
               schema:
@@ -21363,6 +21947,10 @@ paths:
                 type: string
             Idempotency-Replayed:
               description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
               schema:
                 type: string
             X-Metad-Undo:

@@ -231,6 +231,11 @@ const LOAD: readonly Row[] = [
     '503',
   ],
   [
+    'requests that wait for a rollout',
+    `${count('metad-api/features/delivery/rollout/rollout-waits', 'MAX_WAITS')}, about half of them from one address`,
+    '429 or 503',
+  ],
+  [
     'identity tokens that wait to be signed',
     count('cluster-api/server/node/signing/crypto-queue', 'MAX_WAITING'),
     '503',

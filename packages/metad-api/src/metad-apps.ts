@@ -32,6 +32,7 @@ import { adaptForNeutron } from './features/callers/neutron.ts';
 import { credentialRoutes } from './features/credentials/credential-routes.ts';
 import type { DeliveryParts } from './features/delivery/delivery-parts.ts';
 import { type DeliveryOptions, DeliveryTracker } from './features/delivery/peer-queries/delivery-tracker.ts';
+import { RolloutWaits } from './features/delivery/rollout/rollout-waits.ts';
 import { activityRoutes } from './features/delivery/routes/activity-routes.ts';
 import { guestRoute } from './features/delivery/routes/guest-route.ts';
 import { readerRoutes } from './features/delivery/routes/reader-routes.ts';
@@ -279,6 +280,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     guestCounter,
     gatewayWatch,
     historyWaits,
+    rolloutWaits: new RolloutWaits(core),
     isolationWarnings: new IsolationWarnings(feed),
     scans: new Scans(replica.state, feed),
     reviewWrite: (write) => reviewWrite(write, routeParts),

@@ -92,6 +92,8 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/readers/{path}': [{ at: 'x?limit=1' }],
     'GET /v1/requests': [{}, { at: '?unknown=true' }, { at: '?host=none', status: 404 }],
     'GET /v1/rollout/{version}': [{ at: '2?state=idle,behind&active=60' }, { at: '999', status: 410 }],
+    'GET /v1/delivery': [{ at: '?version=2&wait=true&timeout=0.1' }, { status: 400 }],
+    'GET /v1/delivery/{path}': [{ at: 'x?version=2' }, { at: 'x?version=999', status: 410 }],
     'GET /v1/history': [{ at: '?limit=3' }],
     'GET /v1/history/{path}': [{ at: 'a' }],
     'GET /v1/changes': [{ at: '?from=1' }, { at: '?from=999999', status: 410 }],

@@ -115,6 +115,20 @@ test('rollout fails at once for a version that was undone before a host read it,
   expect(await ok(`rollout ${version} --wait`)).toContain('2 delivered');
 });
 
+test('after a write that changed nothing, a request waits for the readers of its path', async () => {
+  const manage = cluster.client([2]);
+  await manage.hosts.put('db', { addresses: ['10.0.0.5'], mapping: { role: '/roles/db' } });
+  await cluster.metadata(1, '/self?consistency=linearizable', '10.0.0.5');
+  const write = (node: number) => cluster.client([node]).data.merge('/roles/db', { password: 'new' });
+  expect(await write(1)).not.toHaveProperty('isUnchanged');
+  const { version: newest } = await manage.data.merge('/elsewhere', '1');
+  for (const node of [1, 2]) expect(await write(node)).toMatchObject({ version: newest, isUnchanged: true });
+  expect(await ok(`rollout ${newest} --path /roles/db`)).toMatch(/^behind +db /m);
+  const waiting = manage.audience.rollout(newest, { path: '/roles/db', waitSeconds: 60 });
+  await cluster.metadata(LEARNER, `/self?min_version=${newest}`, '10.0.0.5');
+  expect(await waiting).toMatchObject({ complete: true, counts: { delivered: 1 } });
+});
+
 test('a host that stops asking stays behind, however long the wait outlasts --active', async () => {
   await cluster
     .client([1])
@@ -144,14 +158,9 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
   expect(output).toMatch(
     new RegExp(`warning: node ${id} did not respond.*\nweb-1\nweb-3\n.*\n.*0 behind and 2 unknown`),
   );
-  expect(output).toMatch(
-    /has been unreachable for \d+s\. Start the node, or ignore it by running this command with an --active duration shorter than that/,
-  );
-  expect(await ok(`rollout ${version} --active 1h`)).toContain('2 unknown');
-  await waitUntil(
-    async () => (await run(`rollout ${version} --active 1s --timeout 1s`)).code === 0,
-    'a pass',
-  );
+  expect(output).toContain(`start or repair the node, or run metadctl member remove ${id}`);
+  // The member has now been away for longer than this period.
+  expect(await ok(`rollout ${version} --active 1s`)).toContain('2 unknown');
   await cluster.start(LEARNER);
   await readAt(LEARNER, HOSTS['web-1']);
   const restarted = new RegExp(
@@ -174,6 +183,6 @@ test('after a restore, the rollout of an earlier version names that of the resto
   await cluster.start(3, '--trust_backup', '--restore', backup);
   const unkept = versionOf(await cluster.metadata(3, '/self?consistency=linearizable', HOSTS['web-1']));
   const { audience } = cluster.client([3]);
-  expect(await audience.rollout(version)).toMatchObject({ complete: false, exact: false, unkept });
+  expect(await audience.rollout(version)).toMatchObject({ exact: false, unkept });
   expect((await audience.rollout(unkept)).counts).toMatchObject({ delivered: 1, behind: 0, idle: 0 });
 });

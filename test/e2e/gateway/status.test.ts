@@ -52,10 +52,10 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   const invitation = await metadctlOk('member', 'invite', '-o', 'value', ...cluster.endpoints(1));
   await cluster.addInvited(LEARNER, invitation.trim(), ...tls.flags);
   await cluster.start(LEARNER);
-  const registered = await manage().hosts.put('web', { addresses: [], macs: [NIC] });
+  await manage().hosts.put('web', { addresses: [], macs: [NIC] });
   const vms = [{ nic: NIC, name: 'web-vm', uuid: '' }];
   const mac = '52:54:00:00:00:99';
-  await manage().hosts.put('db', { addresses: [], macs: [`${mac}@blue`] });
+  const withDb = await manage().hosts.put('db', { addresses: [], macs: [`${mac}@blue`] });
   const unserved = [{ tap: 'tap7', mac, network: '', name: 'db-vm', state: 'ignored', reason: 'no network' }];
   const stop = run(await addGateway('dying'), 2);
   run(await addGateway('remote'), LEARNER, { vms, unserved, guard: false });
@@ -75,12 +75,9 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   ]);
   stop();
   await untilAllShow({ ...lasting, dying: 'silent silent' });
-  const rollout = ['rollout', String(registered.version), '--wait', '--active', '5s'];
-  expect(await metadctl(...rollout, ...cluster.endpoints(1))).toMatchObject({
-    code: 0,
-    output: expect.stringContaining(
-      'may be unable to reach the cluster, so they can appear as idle without having received this version. Affected gateways: dying (silent), remote (unserved VMs), removed (refused);',
-    ),
+  expect(await metadctl('rollout', `${withDb.version}`, '--active', '5s', '--timeout', '1s', ...cluster.endpoints(1))).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/^unknown +db .*the gateway remote does not serve its VM/m),
   });
 
   await cluster.kill9(...VOTERS, LEARNER);

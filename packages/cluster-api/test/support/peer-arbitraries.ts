@@ -259,6 +259,11 @@ const writeResults: fc.Arbitrary<WriteResult> = fc.oneof(
     version: versions,
     isFinal: fc.constant(true as const),
   }),
+  fc.record({
+    type: fc.constant('applied' as const),
+    version: versions,
+    isUnchanged: fc.constant(true as const),
+  }),
   fc.record({ type: fc.constant('undoRefused' as const), version: versions, obstacle: obstacles }),
 );
 

@@ -11,7 +11,7 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { standsAlone } from '../commands/command-table.ts';
-import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
+import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNCHANGED_RESULT_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
 import type { HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { VERSION_STEP, type Version, version } from '../commands/version.ts';
@@ -414,8 +414,10 @@ export class CommandApplier {
     const prior = new PriorValues(this.#limits.history.maxVersionBytes, target);
     const changed = change({ version: next, prior });
     const changes = changesOf(changed, next);
-    if (changes.length === 0)
-      return { ...withoutChange({ type: 'applied', version: before.version }), updates: { time } };
+    if (changes.length === 0) {
+      const mark = before.featureLevel >= UNCHANGED_RESULT_LEVEL && ({ isUnchanged: true } as const);
+      return { ...withoutChange({ type: 'applied', version: before.version, ...mark }), updates: { time } };
+    }
     const trimmed = this.#history.add({ version: next, time, author, changes: prior.finish() });
     this.#kept.end(keptWriter, { version: next, time, author });
     return {

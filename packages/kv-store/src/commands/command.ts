@@ -193,6 +193,8 @@ export type WriteResult =
       readonly version: Version;
       /** The removed values are not kept, so this write can't be undone. */
       readonly isFinal?: true;
+      /** The write has changed nothing, so `version` is that of an earlier write. */
+      readonly isUnchanged?: true;
     }
   /** The same request was applied before; `version` is the version that it returned then. */
   | { readonly type: 'repeated'; readonly version: Version }

@@ -1,7 +1,8 @@
 import { isString } from './answer.ts';
-import { check, checkOptions, FLAG, TEXTS, VERSION } from './checks.ts';
+import { AMOUNT, check, checkOptions, FLAG, TEXTS, VERSION } from './checks.ts';
 import type { Claim } from './claim.ts';
 import { isList, isRecord } from './documents.ts';
+import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
@@ -211,6 +212,16 @@ export interface Rollout<State extends AppliedState = RolloutState> {
 
 export interface RolloutOptions extends ManageReadOptions {
   /**
+   * Checks that the readers of this path have it at the version or a later one, whatever the version itself has changed.
+   * This needs no history, so it also works for an old version, and after a write that changed nothing.
+   */
+  readonly path?: string | undefined;
+  /**
+   * Waits up to this many seconds until the rollout is complete or superseded, or a host has failed. Check `complete` in
+   * the result. A node waits for at most `max_wait_timeout`.
+   */
+  readonly waitSeconds?: number | undefined;
+  /**
    * Lists only the hosts in these rollout states. The default is `behind` (the host has not been sent the change) and
    * `unknown` (the nodes' request logs are too incomplete to tell).
    */
@@ -244,6 +255,8 @@ export interface AppliedOptions extends Omit<RolloutOptions, 'states'> {
 }
 
 const MAX_PAGE_READERS = 1000;
+/** The time that a node gets for its last check of a rollout, after the wait. */
+const CHECK_MS = 30_000;
 
 /**
  * Answers the questions about delivery, as `manage.audience`: who can see a path, who has sent requests, and who has a
@@ -299,12 +312,24 @@ export class Audience {
 
   /**
    * Reports which of the hosts that a version affects have been sent its changes. With `applied: true`, also reports
-   * which hosts have applied the changes. Fails with `gone` if the version is no longer in the history.
+   * which hosts have applied the changes. Fails with `gone` if the version is no longer in the history,
+   * unless you pass `path`.
    */
   rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
   async rollout(version: number, given: Partial<AppliedOptions> = {}): Promise<Rollout<AppliedState>> {
-    const { states, activeSeconds, pauseSeconds, limit, applied, ...options } = checkOptions(given, {
+    const {
+      states,
+      activeSeconds,
+      pauseSeconds,
+      limit,
+      applied,
+      path,
+      waitSeconds,
+      consistency,
+      ...options
+    } = checkOptions(given, {
+      waitSeconds: AMOUNT,
       states: TEXTS,
       applied: FLAG,
     });
@@ -314,13 +339,25 @@ export class Audience {
       pause: pauseSeconds,
       limit,
       applied: applied ? 'true' : undefined,
+      consistency,
+      ...(waitSeconds && { wait: 'true', timeout: waitSeconds }),
     };
-    const { document } = await this.#calls.get(
-      '/v1/rollout',
-      String(check('the version', version, VERSION)),
-      query,
-      options,
-    );
+    const number = String(check('the version', version, VERSION));
+    const target =
+      path === undefined
+        ? targetOf('/v1/rollout', number, query)
+        : targetOf('/v1/delivery', path, { ...query, version });
+    const waitMs = (waitSeconds ?? 0) * 1000;
+    const limits = waitMs > 0 && {
+      attemptTimeoutMs: waitMs + CHECK_MS,
+      timeoutMs: options.timeoutMs ?? waitMs + 2 * CHECK_MS,
+    };
+    const { document } = await this.#calls.read(target, { ...options, ...limits });
+    if (document === null && path !== undefined)
+      throw new MetadError(
+        'invalid',
+        'the node is older than 0.11.0, and cannot report on a path; upgrade it',
+      );
     const rollout = expectDocument(document, isRollout, 'a rollout');
     // A node that ignored the parameter would pass hosts that were only sent the version.
     if (applied && rollout.counts.applied === undefined) throw unsupported('the option applied');

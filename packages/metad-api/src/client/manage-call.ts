@@ -95,6 +95,8 @@ export interface WriteResult extends Warned {
   readonly replayed: boolean;
   /** Set if the write can't be undone, because the removed content was too large to keep. */
   readonly isFinal?: true;
+  /** Set if the write has changed nothing. `version` is then the current version, which another write has created. */
+  readonly isUnchanged?: true;
   /** Set if the write was applied, but a part of it probably does not do what was meant. */
   readonly warnings?: readonly string[];
 }
@@ -405,6 +407,7 @@ function classifyWrite(answer: NodeAnswer): AttemptResult<WriteResult> {
     version,
     replayed: answer.headers['idempotency-replayed'] === 'true',
     ...(isFinal ? { isFinal } : {}),
+    ...(answer.headers['x-metad-changed'] === 'false' && { isUnchanged: true }),
     ...(warnings.length > 0 ? { warnings } : {}),
     ...warningDetailsOf(warnings, listIn(answer, 'x-metad-warning-details')),
   });

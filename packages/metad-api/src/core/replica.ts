@@ -61,6 +61,8 @@ export type ProposeOutcome =
       readonly repeated: boolean;
       /** The write can't be undone, because the removed data were too large to keep. */
       readonly isFinal?: true;
+      /** The write has changed nothing, so `version` is that of an earlier write. */
+      readonly isUnchanged?: true;
     }
   /** Not applied: at this version the precondition with this index did not hold. */
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }

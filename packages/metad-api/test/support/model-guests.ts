@@ -1,5 +1,6 @@
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
+import { isSourcePath } from '../../src/core/view/cloud-init.ts';
 import { findRange } from '../../src/core/view/ranges.ts';
 import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';
 import { type ObservedNode, sentBy } from './observed-nodes.ts';
@@ -165,7 +166,7 @@ export class ModelGuests {
       const got = this.#gotBy(guest, client, had);
       for (const path of this.#followedBy(guest, client))
         for (const mark of marksIn(answers.get(path) ?? null, version))
-          if (!got.some(({ values }) => has(values, mark)))
+          if (!got.some((one) => has(one.values, mark) || this.#isHidden(mark, one, path, version)))
             lacks.push(`${client} at ${path} was never sent "${mark}"`);
     }
     for (const [client, { guest, answers }] of after) {
@@ -190,6 +191,23 @@ export class ModelGuests {
       }
     }
     return lacks;
+  }
+
+  /** The present values that the guests follow, and that none of the answers in `had` has. */
+  lacksPresent(had: readonly Got[]): string[] {
+    return [...this.#truthAt(this.#node.replica.version())].flatMap(([client, { guest, answers }]) =>
+      [...this.#followedBy(guest, client)]
+        .filter((path) => !isSourcePath(path))
+        .flatMap((path) => [...(answers.get(path)?.values() ?? [])])
+        .filter((value) => !this.#gotBy(guest, client, had).some(({ values }) => has(values, value)))
+        .map((value) => `${client} does not have "${value}"`),
+    );
+  }
+
+  /** Whether a value is still stored, but an answer from its version on does not show it, as after a later rule. */
+  #isHidden(mark: string, got: Got, path: string, version: number): boolean {
+    const stored = this.#node.replica.state.read((view) => view.value('data', mark.split(' ')[0] ?? ''));
+    return stored === mark && got.version >= version && isAtOrBelow(path, got.path);
   }
 
   /** The requests that a guest would repeat from this address. None for a guest that is gone: no rollout lists it. */

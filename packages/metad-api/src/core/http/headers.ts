@@ -11,6 +11,8 @@ export const ERROR_HEADER = 'X-Metad-Error';
 export const ENVELOPE_HEADER = 'X-Metad-Envelope';
 /** Set on the response to a write that cannot be undone. */
 export const UNDO_HEADER = 'X-Metad-Undo';
+/** `false` on the response to a write that has changed nothing. */
+export const CHANGED_HEADER = 'X-Metad-Changed';
 /** Set on the responses of a node that has not found a leader since it started. */
 export const LAST_STATE_HEADER = 'X-Metad-Last-State';
 /**

@@ -5,7 +5,7 @@ import {
   ERROR_HEADER,
   REQUEST_ID_HEADER,
   STALE_HEADER,
-  UNDO_HEADER,
+  UNDO_HEADER, CHANGED_HEADER,
   VERSION_HEADER,
   WARNING_DETAILS_HEADER,
   WARNING_HEADER,
@@ -140,6 +140,7 @@ const WRITE_RESPONSE_HEADERS = {
   'Idempotency-Replayed': header(
     '"true" if an earlier request with the same Idempotency-Key already applied the write',
   ),
+  [CHANGED_HEADER]: header('"false" if the write has changed nothing, and so has created no version'),
   [UNDO_HEADER]: header('"none" if the write cannot be undone'),
 };
 const PROBLEM_HEADERS = {

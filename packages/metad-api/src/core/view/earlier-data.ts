@@ -1,28 +1,17 @@
 import type { Leaf } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { compareUtf8 } from '../sort.ts';
-import { type LeafPages, NO_VALUE } from './leaf-reader.ts';
+import type { LeafPages } from './leaf-reader.ts';
 
 /** Stands for an old value that is not known. It is a lone surrogate, so it equals no stored value. */
-export const UNKNOWN_VALUE = '\ud800';
+const UNKNOWN_VALUE = '\ud800';
 
 /**
  * Returns a view of the data in which the leaves at `paths` have `UNKNOWN_VALUE`. This approximates an earlier state,
  * from before these leaves were changed or removed.
  */
 export function withEarlierLeaves(view: LeafPages, paths: readonly string[]): LeafPages {
-  return withEarlierValues(view, paths.toSorted(compareUtf8), () => UNKNOWN_VALUE);
-}
-
-/**
- * Returns a view of the data with other values at the paths `inOrder`, which must be in byte order. `valueAt` returns
- * null for a leaf that is missing in that view.
- */
-export function withEarlierValues(
-  view: LeafPages,
-  inOrder: readonly string[],
-  valueAt: (path: string) => string | null,
-): LeafPages {
+  const inOrder = paths.toSorted(compareUtf8);
   if (inOrder.length === 0) return view;
   return {
     leavesPage(tree, path, page) {
@@ -32,14 +21,14 @@ export function withEarlierValues(
       const restored = inOrder.slice(from, from + limit).filter((leaf) => isAtOrBelow(leaf, path));
       if (after === null && inOrder[indexAfter(inOrder, path) - 1] === path) restored.push(path);
       const leaves = new Map(view.leavesPage(tree, path, page));
-      for (const leaf of restored) leaves.set(leaf, valueAt(leaf) ?? NO_VALUE);
+      for (const leaf of restored) leaves.set(leaf, UNKNOWN_VALUE);
       return [...leaves].sort(([a]: Leaf, [b]: Leaf) => compareUtf8(a, b)).slice(0, limit);
     },
   };
 }
 
 /** The index of the first of the sorted paths that comes after `path`. */
-export function indexAfter(paths: readonly string[], path: string): number {
+function indexAfter(paths: readonly string[], path: string): number {
   let [from, to] = [0, paths.length];
   while (from < to) {
     const middle = (from + to) >> 1;

@@ -16,12 +16,6 @@ export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 
 
 export type LeafPages = Pick<StateView, 'leavesPage'>;
 
-/**
- * A value that marks a leaf of a page as missing. The reader skips the leaf, but counts it as work. It is a lone
- * surrogate, so it equals no stored value.
- */
-export const NO_VALUE = '\udc00';
-
 /** Which leaves to read, and their names in the response. */
 interface Source {
   readonly tree: TreeName;
@@ -102,7 +96,7 @@ export class LeafReader {
       let characters = 0;
       for (const [leaf, value] of page) {
         characters += value.length;
-        if ((takes !== null && !takes(leaf)) || value === NO_VALUE || this.#without?.has(leaf)) continue;
+        if ((takes !== null && !takes(leaf)) || this.#without?.has(leaf)) continue;
         if (until !== undefined) {
           isFound ||= until(leaf);
           continue;

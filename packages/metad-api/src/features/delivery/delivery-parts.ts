@@ -1,7 +1,9 @@
 import type { ManageParts } from '../../core/manage/base/common.ts';
 import type { GatewayContacts } from '../gateways/status/gateway-contacts.ts';
+import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import type { Networks } from '../networks/networks.ts';
 import type { DeliveryTracker } from './peer-queries/delivery-tracker.ts';
+import type { RolloutWaits } from './rollout/rollout-waits.ts';
 import type { Scans } from './scan/scans.ts';
 import type { GuestCounter } from './states/guest-counter.ts';
 
@@ -11,5 +13,7 @@ export interface DeliveryParts extends ManageParts {
   readonly deliveryTracker: DeliveryTracker;
   readonly guestCounter: GuestCounter;
   readonly gatewayContacts: GatewayContacts;
+  readonly gatewayWatch: GatewayWatch;
+  readonly rolloutWaits: RolloutWaits;
   readonly scans: Scans;
 }

@@ -52,7 +52,7 @@ export class Outbox {
   }
 
   postOutcome(id: number, outcome: ProposeOutcome): void {
-    if (outcome.type === 'applied' && !outcome.repeated && !outcome.isFinal)
+    if (outcome.type === 'applied' && !outcome.repeated && !outcome.isFinal && !outcome.isUnchanged)
       this.#appliedPairs.push(id, outcome.version);
     else this.#otherOutcomes.push({ id, outcome });
     this.#flushAfterTurn();

@@ -254,6 +254,7 @@ function writeResult(result: WriteResult): unknown[] {
     case 'undoRefused':
       return [...fields, ...writeObstacle(result.obstacle)];
     case 'applied':
+      if (result.isUnchanged) return [...fields, UNCHANGED];
       return result.isFinal ? [...fields, FINAL] : fields;
     case 'repeated':
     case 'keyReused':
@@ -263,8 +264,8 @@ function writeResult(result: WriteResult): unknown[] {
   }
 }
 
-/** Marks a write that can't be undone. Follows its version. */
-const FINAL = 1;
+/** These marks follow the version of a write that can't be undone, or that has changed nothing. */
+const [FINAL, UNCHANGED] = [1, 2];
 
 function readResult(reader: WireReader): WriteResult {
   const { type, fields } = readType(reader);
@@ -273,8 +274,9 @@ function readResult(reader: WireReader): WriteResult {
   if (fields === 2 && type === 'preconditionFailed')
     return { type, version: version(reader.integer()), precondition: reader.integer() };
   if (fields === 2 && type === 'applied') {
-    const applied = version(reader.integer());
-    if (reader.integer() === FINAL) return { type, version: applied, isFinal: true };
+    const [applied, mark] = [version(reader.integer()), reader.integer()];
+    if (mark === FINAL) return { type, version: applied, isFinal: true };
+    if (mark === UNCHANGED) return { type, version: applied, isUnchanged: true };
   }
   if (fields === 4 && type === 'undoRefused')
     return { type, version: version(reader.integer()), obstacle: readObstacle(reader) };

@@ -1,5 +1,3 @@
-import type { UnresponsiveNode } from '@metad/metad-api/client';
-import { formatMs } from '../../../common/values/values.ts';
 import { plural } from '../../shared/text.ts';
 import { countHosts, type GateFlags, type GateResult } from './rollout-gate.ts';
 
@@ -20,10 +18,15 @@ export function adviceOn(rollout: GateResult, flags: GateFlags): string[] {
     lines.push(
       'To see the requests of a host that is behind, run metadctl requests HOST. To ignore hosts without recent requests, add --active TIME.',
     );
-  if (counts.unknown > 0) lines.push(...unreachable.map((node) => adviceOnUnreachable(node, flags)));
+  for (const { node } of counts.unknown > 0 ? unreachable : [])
+    lines.push(
+      `Node ${node} did not respond, and may have served some of the hosts in the state unknown; start or repair the node, or run metadctl member remove ${node} and use --active TIME to consider only recent requests.`,
+    );
   if (counts.unknown > 0 && unreachable.length === 0 && !supersedingVersion)
     lines.push(
-      'A host that sends no requests stays in the state unknown. To ignore older requests and node restarts, add --active TIME; however, a stuck host is then reported as idle and does not fail the rollout.',
+      flags.active
+        ? 'If a gateway is the cause, see metadctl gateway list. If its hypervisor is switched off, run metadctl gateway mute NAME.'
+        : 'A host that sends no requests stays in the state unknown. To ignore older requests and node restarts, add --active TIME; however, a stuck host is then reported as idle and does not fail the rollout.',
     );
   if (exact) return lines;
   return [
@@ -91,14 +94,4 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
       `ignored ${plural(failingBefore, 'host that was', 'hosts that were')} failing before version ${version}`,
     );
   return warnings;
-}
-
-function adviceOnUnreachable({ node, awaySince }: UnresponsiveNode, { active }: GateFlags): string {
-  const remedy = `start or repair the node, or run metadctl member remove ${node} and use --active TIME to consider only recent requests`;
-  if (awaySince === undefined)
-    return `Node ${node} did not respond, and may have served some of the hosts in the state unknown; ${remedy}.`;
-  const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;
-  const shorter =
-    active === undefined || active >= awayMs ? 'with an --active duration shorter than that outage' : 'again';
-  return `Node ${node} has been unreachable for ${formatMs(awayMs)}. Start the node, or ignore it by running this command ${shorter}.`;
 }

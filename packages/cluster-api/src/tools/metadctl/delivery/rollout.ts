@@ -14,7 +14,6 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
-import { readStatuses } from '../gateways/show-gateway.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
 import { adviceOn, warningsOn } from './rollout-advice.ts';
 import { checkGate, type GateFlags, type GateResult, parseMinimum } from './rollout-gate.ts';
@@ -22,13 +21,13 @@ import { checkGate, type GateFlags, type GateResult, parseMinimum } from './roll
 interface RolloutFlags extends GateFlags {
   readonly state?: readonly AppliedState[];
   readonly limit: number;
+  readonly path?: string;
 }
 
 /** The states that come from a claim: a guest's statement that it has applied a version, or has failed to. */
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
 const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
 const MAX_NAMED_FAILURES = 3;
-const MAX_NAMED_GATEWAYS = 10;
 const LIMITS = { standard: 100, max: 1000 };
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
@@ -45,7 +44,8 @@ const NOTES = `
 A host is delivered if it was sent the changed values, behind if it asks for
 them and was not sent them, and idle if it has never asked for them. It is
 unknown if its requests may be missing from the request log, because a node has
-restarted, has reached a limit of that log, or does not respond.
+restarted, has reached a limit of that log, or does not respond. With --active,
+it is also unknown if its gateway is down.
 
 With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
 some still are after the time limit. It is 1 at once if a later version has
@@ -73,6 +73,10 @@ export function rolloutCommand(options: ProgramOptions): Command {
     .option(
       '--wait',
       'Wait until every host that reads the changed values is known to have been sent the change',
+    )
+    .option(
+      '--path <path>',
+      'Check that the readers of this path have it at the version or later, instead of checking the changes of the version',
     )
     .option(
       '--applied',
@@ -118,7 +122,6 @@ export function rolloutCommand(options: ProgramOptions): Command {
       return withClient(command, options, async (session) => {
         const rollout = await follow(version, flags, session).finally(hideProgress);
         warnOfUnreachable(rollout.silent, session);
-        if (flags.active !== undefined && rollout.counts.idle > 0) await warnOfGateways(session);
         for (const line of warningsOn(rollout, flags)) session.warn(line);
         session.show(rollout, {
           table: () => formatRollout(rollout, flags),
@@ -129,23 +132,6 @@ export function rolloutCommand(options: ProgramOptions): Command {
         throw new CommandError(failureOf(rollout, flags));
       });
     });
-}
-
-/**
- * Guests whose requests can't reach a node seem to have stopped sending requests, so `--active` lets them pass as idle.
- */
-async function warnOfGateways(session: ManageSession): Promise<void> {
-  const lost = [...(await readStatuses(session)).values()].flatMap(({ name, state, problems }) => {
-    if (state === 'silent' || state === 'refused' || state === 'unknown')
-      return `${printable(name)} (${state})`;
-    return problems.some(({ kind }) => kind === 'unserved') ? `${printable(name)} (unserved VMs)` : [];
-  });
-  if (lost.length === 0) return;
-  const names =
-    lost.slice(0, MAX_NAMED_GATEWAYS).join(', ') + (lost.length > MAX_NAMED_GATEWAYS ? ', …' : '');
-  session.warn(
-    `hosts behind ${plural(lost.length, 'gateway')} may be unable to reach the cluster, so they can appear as idle without having received this version. Affected gateways: ${names}; see metadctl gateway list`,
-  );
 }
 
 /** Returns the message for any outcome but `passed`. */
@@ -205,7 +191,7 @@ async function follow(
   flags: RolloutFlags,
   { client, signal }: ManageSession,
 ): Promise<GateResult> {
-  const { state: states, limit, active, wait, timeout } = flags;
+  const { state: states, limit, path, active, wait, timeout } = flags;
   const startedAt = performance.now();
   const endsAt = startedAt + (wait ? timeout : 0);
   for (let [begunAt, marginMs] = [startedAt, 0]; ; begunAt = performance.now()) {
@@ -216,6 +202,7 @@ async function follow(
       applied: flags.applied === true,
       states,
       limit,
+      path,
       signal,
       activeSeconds: activeMs && Math.ceil(activeMs / 1000),
       // Tells the node that each guest sends a request at least this often, so a range is unknown only for this long

@@ -13,7 +13,7 @@ import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { admitWrite, storedKeyOf } from '../../credentials/write-admission.ts';
 import { answerOf } from '../../http/answer.ts';
-import { UNDO_HEADER } from '../../http/headers.ts';
+import { CHANGED_HEADER, UNDO_HEADER } from '../../http/headers.ts';
 import { atItem, type Checked, NOT_FOUND, ok, type Problem, refuse } from '../../http/problem.ts';
 import { textOf, warningHeaders } from '../../http/warning-list.ts';
 import { renderConfirmation } from '../../render/render.ts';
@@ -192,7 +192,7 @@ async function replicate(
     outcome = { type: 'applied', version: outcome.version, repeated: true };
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules, parts.feed);
-  const { version, repeated, isFinal } = outcome;
+  const { version, repeated, isFinal, isUnchanged } = outcome;
   if (plan.document !== undefined)
     return documentAnswer(plan.document, form, {
       version,
@@ -201,13 +201,13 @@ async function replicate(
   // A write that changed nothing returns the version of an earlier write, whose changes must not be reviewed as part of
   // this write. A repeated request returns an earlier version too, but must get the warnings of its first attempt.
   const mayChangeAccess =
-    isAdministrative(command.operations) && (repeated ? !plan.requestKey : version > versionBefore);
+    isAdministrative(command.operations) && (repeated ? !plan.requestKey : version > versionBefore && !isUnchanged);
   const warnings = await review(
     mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
   );
   const lines = warnings.map((one) => `warning: ${textOf(one)}`);
   const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
-  const marks = { ...(isFinal && FINAL), ...(repeated && REPLAYED) };
+  const marks = { ...(isFinal && FINAL), ...(isUnchanged && UNCHANGED), ...(repeated && REPLAYED) };
   return answerOf({
     form,
     body: renderConfirmation(form, isFinal ? NOT_KEPT : note),
@@ -236,6 +236,7 @@ function authorizeWrite(
 /** No cache may keep a new token. */
 const SECRET = { 'Cache-Control': 'no-store' };
 export const REPLAYED = { 'Idempotency-Replayed': 'true' };
+const UNCHANGED = { [CHANGED_HEADER]: 'false' };
 const FINAL = { [UNDO_HEADER]: 'none' };
 const NOT_KEPT =
   "this write can't be undone: the removed content was not kept, because it is larger than max_undo_size, or because a disk or the cluster's state is full";

@@ -33,7 +33,7 @@ export interface DataSelection {
  */
 type BooleanOrSteps = Steps<boolean> | boolean;
 
-export function* resolveBoolean(decision: BooleanOrSteps): Steps<boolean> {
+function* resolveBoolean(decision: BooleanOrSteps): Steps<boolean> {
   return typeof decision === 'boolean' ? decision : yield* decision;
 }
 

@@ -27,27 +27,11 @@ export class ChangedLeaves implements DataSelection {
     return this.#keys.length === 0;
   }
 
-  has(leaf: string): boolean {
-    return this.#keys[this.#firstFrom(`${leaf}/`)] === `${leaf}/`;
-  }
-
   /** Yields the changed paths at or below `branch`. */
   *within(branch: string): Generator<string> {
     const start = startOf(branch);
     for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); at += 1)
       yield this.#keys[at]?.slice(0, -1) ?? ROOT;
-  }
-
-  /** Yields the names of the children of `branch` that contain a changed path, each with a slash before it. */
-  *namesIn(branch: string): Generator<string> {
-    const start = startOf(branch);
-    for (let at = this.#firstFrom(`${start}\0`); this.#keys[at]?.startsWith(start); ) {
-      const key = this.#keys[at] ?? '';
-      const child = key.slice(0, key.indexOf('/', start.length));
-      yield child.slice(start.length - 1);
-      // `0` is the character after the slash.
-      at = this.#firstFrom(`${child}0`);
-    }
   }
 
   mayBeIn(branch: string): boolean {

@@ -2,11 +2,10 @@ import { version as versionOf } from '@metad/kv-store';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { machineOf } from '../../request-log/former-records.ts';
 import { CUT } from '../../request-log/recorder.ts';
-import { KEPT_MS } from '../../request-log/request-log.ts';
 import { findGivenUpPaths, PAUSE_MS } from '../peer-queries/claimed-paths.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
+import type { Goal } from './goal.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';
-import type { Past } from './past.ts';
 
 /** The reads of one machine on all nodes. `forgotten` notes where a node has dropped some, because its quota was full. */
 export interface MachineReads {
@@ -16,12 +15,20 @@ export interface MachineReads {
   readonly isActive: (read: SeenRequest) => boolean;
 }
 
+export interface EvidenceOptions {
+  /** In ms since 1970; 0 for no limit. Reads before this time put no host behind, so it does not matter if they are lost. */
+  readonly activeSince: number;
+  /** Returns why a gateway may keep the requests of a machine from reaching any node, or null. */
+  readonly findCutOff: (host: string | null, clients: readonly string[]) => string | null;
+}
+
 const PAGE_VERSIONS = 64;
 
 /**
  * Finds the reads of a machine (a host, or an address without one) in the request logs of all members, and tells why
  * some may be missing. Such a *gap* has one of these causes:
  * - A member has not responded, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
+ * - The guest's gateway is down, so the guest seems to be inactive.
  * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).
  * - A node has dropped reads of the machine, which requested too many paths, or has cut a path that was too long.
  *
@@ -30,17 +37,18 @@ const PAGE_VERSIONS = 64;
  * the logs have those paths again, and any lost request was for a path that it has given up.
  */
 export class Evidence {
-  readonly #past: Past;
+  readonly #goal: Goal;
   readonly #clusterRequests: ClusterRequests;
-  /** In ms since 1970. Reads before this time put no host behind, so it does not matter if they are lost. */
   readonly #activeSince: number;
+  readonly #findCutOff: EvidenceOptions['findCutOff'];
   /** The ids of the hosts that were removed at some time. Read when they are first needed. */
   #removedHostIds: Set<string> | null = null;
   /** Caches `#timeOf` by version. */
   readonly #times = new Map<number, number>();
 
-  constructor(past: Past, clusterRequests: ClusterRequests, activeSince: number) {
-    this.#past = past;
+  constructor(goal: Goal, clusterRequests: ClusterRequests, { activeSince, findCutOff }: EvidenceOptions) {
+    this.#goal = goal;
+    this.#findCutOff = findCutOff;
     this.#clusterRequests = clusterRequests;
     this.#activeSince = activeSince;
   }
@@ -97,11 +105,14 @@ export class Evidence {
   *findGap(machine: Machine, { reads, forgotten, isActive }: MachineReads): Steps<string | null> {
     const waiting = reads.flatMap(({ waitsWithClaim, claims }) => (waitsWithClaim && claims) || []);
     if (waiting.length === 0) {
-      const gapOfNode = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
+      const gapOfNode =
+        (yield* this.#findLossOf(machine)) ??
+        this.#findUntracked(machine) ??
+        this.#findCutOff(machine.name, [...machine.clients.keys()]);
       if (gapOfNode !== null) return gapOfNode;
     }
     // A node may be missing some of the paths for which a guest waits now. Only a claim for the version covers those.
-    const { version } = this.#past.timeline;
+    const { version } = this.#goal.timeline;
     if (waiting.some(({ latest }) => 'applied' in latest && latest.applied >= version)) return null;
     const since = Math.max(this.#activeSince, ...waiting.map(({ time }) => time - PAUSE_MS));
     const lost = forgotten.find(
@@ -115,37 +126,27 @@ export class Evidence {
   }
 
   /**
-   * Returns the reason why some member's log may be missing addresses of a range, or null. A log drops such an address after
-   * `KEPT_MS` anyway, so an older loss hides none.
-   */
-  findLossOfRanges(): string | null {
-    return this.#findLossSince(0, Math.max(this.#activeSince, Date.now() - KEPT_MS));
-  }
-
-  /**
    * Returns the reason why some member's log may be missing a response with the version, or null. If a later version has
    * replaced the change, no new request makes up for such a loss, however long ago it was.
    */
   findLossSinceVersion(): string | null {
-    const { version } = this.#past.timeline;
-    return this.#findLossSince(version, 0, this.#timeOf(version));
+    const { version } = this.#goal.timeline;
+    return this.#findLossSince(version, 0);
   }
 
   /** Returns the reason why some member's log may be missing guests that take up to `ms` to send another request, or null. */
   findLossWithin(ms: number): string | null {
-    const time = Math.max(this.#activeSince, Date.now() - ms);
-    return this.#findLossSince(0, time, time);
+    return this.#findLossSince(0, Math.max(this.#activeSince, Date.now() - ms));
   }
 
   /**
    * Returns the reason why some member's log may be missing requests, whoever made them, or null. It ignores the losses from
-   * before the version `born` or before `time`, and the members that went away before `awayTime`.
+   * before the version `born` or before `time`. An unresponsive member always counts, because its guests may be unable to
+   * reach any other node.
    */
-  #findLossSince(born: number, time = this.#activeSince, awayTime = this.#activeSince): string | null {
+  #findLossSince(born: number, time = this.#activeSince): string | null {
     const { nodes } = this.#clusterRequests;
-    const unresponsive = nodes.find(
-      ({ failureReason, awaySince }) => failureReason !== null && (awaySince ?? Date.now()) >= awayTime,
-    );
+    const unresponsive = nodes.find(({ failureReason }) => failureReason !== null);
     if (unresponsive !== undefined) return `node ${unresponsive.id} did not respond`;
     for (const { id, loss } of nodes) {
       if (loss === null || loss.version < born || loss.time < time) continue;
@@ -174,7 +175,7 @@ export class Evidence {
 
   /** Reads from the history the ids of the hosts that were removed at some time. */
   *#readRemovedHostIds(): Steps<Set<string>> {
-    const { view, meter } = this.#past.scan;
+    const { view, meter } = this.#goal.scan;
     const ids = new Set<string>();
     for (let last: number | null = 0; last !== null; ) {
       const page = view.effects().endedHosts(last, PAGE_VERSIONS);
@@ -195,7 +196,7 @@ export class Evidence {
       ({ untracked }) => untracked && untracked.version > host.born,
     );
     const recordVersion =
-      nodesWithUntracked.length === 0 ? 0 : (this.#past.scan.view.registry().row('host', name)?.version ?? 0);
+      nodesWithUntracked.length === 0 ? 0 : (this.#goal.scan.view.registry().row('host', name)?.version ?? 0);
     const node = nodesWithUntracked.find(
       ({ untracked }) => recordVersion > Math.max(host.born, untracked?.after ?? 0),
     );
@@ -206,7 +207,7 @@ export class Evidence {
 
   /** Returns when a version was written. Returns 0 if it has left the history. */
   #timeOf(version: number): number {
-    const read = () => this.#past.scan.view.history({ before: versionOf(version), limit: 1 })[0]?.time ?? 0;
+    const read = () => this.#goal.scan.view.history({ before: versionOf(version), limit: 1 })[0]?.time ?? 0;
     const time = this.#times.get(version) ?? read();
     this.#times.set(version, time);
     return time;
@@ -217,8 +218,8 @@ export class Evidence {
    * matter, because data never show in the documents that are generated from boot files.
    */
   #hasSameBoot({ name }: Machine): boolean {
-    const { scan, timeline, entitlements } = this.#past;
-    if (name === null || timeline.hasUnknownChanges || entitlements.hosts.get(name)) return false;
+    const { scan, timeline, access } = this.#goal;
+    if (name === null || timeline.hasUnknownChanges || access.hosts.has(name)) return false;
     return scan.view.registry().bootFiles(name).length > 0;
   }
 }

@@ -9,6 +9,10 @@ export interface Machine {
   readonly clients: ReadonlyMap<string, Binding | undefined>;
 }
 
+export function addressMachine(client: string): Machine {
+  return { name: null, host: null, clients: new Map([[client, undefined]]) };
+}
+
 /**
  * Whether the machine is identified by its host, and not by this address. Then requests from the address are the
  * machine's only while the host has the address. That is so for a host that was created through `/v1/hosts`.

@@ -6,9 +6,10 @@ import { machineOf } from '../../request-log/former-records.ts';
 import { latestClaimsOf, owesClaim } from '../peer-queries/claimed-paths.ts';
 import type { SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { ENTITLEMENT_LOAD_COST } from '../scan/scans.ts';
-import type { AppliedResult } from './applied-check.ts';
-import type { Past } from './past.ts';
-import { at, findEnd } from './timeline.ts';
+import type { Goal } from './goal.ts';
+import { addressMachine } from './machine.ts';
+import { type CheckResult, NONE } from './machine-check.ts';
+import type { Side } from './timeline.ts';
 
 /** An agent sends another request within this time after a long poll, even if its service manager restarts it. */
 const RETURN_MS = 10_000;
@@ -28,16 +29,15 @@ export interface Release {
 }
 
 /** Finds the releases of the version. */
-export function* findReleases(past: Past): Steps<Release[]> {
-  const { timeline, entitlements, scan } = past;
+export function* findReleases(goal: Goal): Steps<Release[]> {
+  const { timeline, access, scan } = goal;
   const releases: Release[] = [];
-  for (const [name, changes] of timeline.rows('host')) {
+  for (const name of timeline.changedBy('host')) {
     if (scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
-    if (!timeline.isChangedByVersion(changes)) continue;
-    const [host, after] = [-1, 0].map((step) => entitlements.hostAt(name, at(timeline.version + step)));
+    const [host, after] = [access.hostAt(name, 'before'), access.hostAt(name, 'after')];
     const isRemoved = after?.id !== host?.id;
     if (!host?.isRegistered || (!isRemoved && after?.addresses.length !== 0)) continue;
-    const addresses = host.addresses.filter((client) => lacksGrant(past, client, timeline.version));
+    const addresses = host.addresses.filter((client) => lacksGrant(goal, client, 'after'));
     if (addresses.length > 0) releases.push({ name, host, addresses, isRemoved });
     if (scan.meter.shouldYieldAfter(host.addresses.length * ENTITLEMENT_LOAD_COST)) yield;
   }
@@ -53,17 +53,17 @@ export function* findReleases(past: Past): Steps<Release[]> {
  * such a request may still come, and `none` after that.
  */
 export function checkRelease(
-  past: Past,
+  goal: Goal,
   { name, host, addresses, isRemoved }: Release,
   seen: ReadonlyMap<string, SeenClient>,
-): AppliedResult {
-  const { timeline, scan } = past;
+): CheckResult {
+  const { timeline, scan } = goal;
   const { version } = timeline;
   const ownerOf = (client: string) => scan.view.registry().binding(client)?.host;
   const isBack = (client: string) =>
     ownerOf(client) === name && scan.view.registry().host(name)?.id === host.id;
   // If another host has got an address since, the requests from it are that host's.
-  const clients = addresses.filter((client) => isBack(client) || lacksGrant(past, client, scan.version));
+  const clients = addresses.filter((client) => isBack(client) || lacksGrant(goal, client, 'now'));
   // A guest reads its boot files once, and has nothing to keep up to date.
   const reads = [machineOf(name, host), ...clients]
     .flatMap((key) => seen.get(key)?.requests ?? [])
@@ -74,19 +74,17 @@ export function checkRelease(
   const read = reads.find((one) => one.version >= version && followed.some(({ path }) => path === one.path));
   if (read === undefined) {
     const recent = followed.find((one) => !isBack(one.client) && mayAskAgain(one, reads));
-    if (recent === undefined) return { type: 'none' };
+    if (recent === undefined) return NONE;
     return {
       type: 'unknown',
       read: recent,
       reason: 'its guest sent a request recently, and may still be running',
     };
   }
-  if (isBack(read.client)) {
-    const isLockedOutAt = (one: number): boolean => lacksGrant(past, read.client, one);
-    return { type: 'superseded', read, findLater: () => findEnd(version, scan.version, isLockedOutAt) };
-  }
-  const cause = isRemoved ? 'its host was removed' : `it has lost the address ${read.client}`;
-  return { type: 'lockedOut', read, cause };
+  if (isBack(read.client))
+    return { type: 'superseded', read, laterVersion: timeline.rows('host').get(name)?.next ?? scan.version };
+  const reason = isRemoved ? 'its host was removed' : `it has lost the address ${read.client}`;
+  return { type: 'lockedOut', read, reason };
 }
 
 function mayAskAgain({ path, open, time, queriedAt }: SeenRequest, reads: readonly SeenRequest[]): boolean {
@@ -97,9 +95,8 @@ function mayAskAgain({ path, open, time, queriedAt }: SeenRequest, reads: readon
   return open > 0 || queriedAt - time < (mayBeBusy ? BUSY_MS : RETURN_MS);
 }
 
-/** Whether an address had no host, mapping or rules at a version. A range may have served it. */
-function lacksGrant({ entitlements }: Past, client: string, version: number): boolean {
-  const address = { name: null, host: null, clients: new Map([[client, undefined]]) };
-  const access = guestAccessOf(entitlements.entitlementAt(address, client, at(version)), ROOT);
+/** Whether an address had no host, mapping or rules. A range may have served it. */
+function lacksGrant(goal: Goal, client: string, side: Side): boolean {
+  const access = guestAccessOf(goal.access.entitlementAt(addressMachine(client), client, side), ROOT);
   return access === 'none' || access === 'range';
 }

@@ -1,8 +1,6 @@
-import type { ClaimStep } from '../../../client/claim.ts';
 import type { AppliedState, RolloutHost } from '../../../client/delivery.ts';
-import type { Steps } from '../../../core/steps.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
-import type { AppliedResult } from './applied-check.ts';
+import type { CheckResult } from './machine-check.ts';
 
 export interface TallyOptions {
   /** The states whose hosts are listed. */
@@ -14,15 +12,6 @@ export interface TallyOptions {
 }
 
 type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
-
-interface Failure {
-  /** Why the machine has no access. Null if it has. */
-  readonly lockout: string | null;
-  /** The step that the guest's claim specifies. */
-  readonly step?: ClaimStep;
-  /** Set if the machine was failing before the version. */
-  readonly failingSince?: number | null;
-}
 
 /** The fields of a listed host whose state no request has decided. */
 const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
@@ -52,31 +41,34 @@ export class Tally {
   }
 
   /** Counts a machine, and lists it if its state is wanted and the list is not full. */
-  *add(
+  add(
     who: MachineName,
     state: Exclude<AppliedState, 'failed'>,
-    result: AppliedResult,
-    why: string | null,
-  ): Steps<void> {
+    { read, reason = null, laterVersion }: CheckResult,
+  ): void {
     this.counts[state] += 1;
+    const supersededBy = laterVersion ?? null;
+    if (state === 'behind') this.supersededBy ??= supersededBy;
     const { states, limit } = this.#options;
-    const isListed = states.includes(state) && this.hosts.length < limit;
-    const needsLaterVersion = isListed || (state === 'behind' && this.supersededBy === null);
-    const laterVersion = needsLaterVersion && 'findLater' in result ? yield* result.findLater() : null;
-    if (state === 'behind') this.supersededBy ??= laterVersion;
-    if (!isListed) return;
-    const reason =
-      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
-    const read = result.type === 'none' ? null : result.read;
-    this.hosts.push({ ...this.#describe(who, state, read), reason, supersededBy: laterVersion });
+    if (!states.includes(state) || this.hosts.length >= limit) return;
+    const why =
+      supersededBy !== null && state === 'behind'
+        ? `version ${supersededBy} has replaced the change`
+        : reason;
+    this.hosts.push({ ...this.#describe(who, state, read), reason: why, supersededBy });
   }
 
   /**
    * Counts a failed machine. Such machines are listed first, so that a full list includes them too. Among them, those that
-   * this version has broken come before those that were already failing.
+   * this version has broken come before those that were already failing. `lockout` says why a machine has no access.
    */
-  addFailed(who: MachineName, read: SeenRequest, { lockout, step, failingSince = null }: Failure): void {
-    if (lockout !== null && failingSince === null && this.#mergeLockout(who, read.client, lockout)) return;
+  addFailed(
+    who: MachineName,
+    { read, step, reason: lockout = null }: CheckResult,
+    failingSince: number | null = null,
+  ): void {
+    if (read && lockout !== null && failingSince === null && this.#mergeLockout(who, read.client, lockout))
+      return;
     const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);
     this.counts.failed += 1;
     if (failingSince !== null) this.failingBefore += 1;
@@ -108,7 +100,7 @@ export class Tally {
     return true;
   }
 
-  #describe(who: MachineName, state: AppliedState, read: SeenRequest | null): RolloutHost<AppliedState> {
+  #describe(who: MachineName, state: AppliedState, read: SeenRequest | undefined): RolloutHost<AppliedState> {
     const request = read && {
       address: read.client,
       node: read.node,

@@ -2,7 +2,8 @@ import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
 import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/delivery.ts';
-import { badOption, ok, type Problem, refuse } from '../../../core/http/problem.ts';
+import { badOption, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
+import { findIgnoredWait, isWait, readTimeoutMs } from '../../../core/http/query-options.ts';
 import {
   documentContent,
   ensureReadable,
@@ -12,11 +13,12 @@ import {
   VERSION,
 } from '../../../core/manage/base/common.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
-import type { PortApp } from '../../../core/routing/context.ts';
+import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import {
   needs,
   queryOf,
+  REST,
   response,
   type ShapeOf,
   SWITCH,
@@ -24,9 +26,10 @@ import {
 } from '../../../core/routing/schemas.ts';
 import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
-import { Rollout } from '../rollout/rollout.ts';
-import { readVersionChange } from '../rollout/version-change.ts';
-import type { Scan } from '../scan/scans.ts';
+import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
+import { Goal } from '../rollout/goal.ts';
+import { Rollout, type RolloutOptions } from '../rollout/rollout.ts';
+import type { Scan, Work } from '../scan/scans.ts';
 
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 
@@ -56,12 +59,12 @@ const QUERY = z.object({
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period does not cause the state `unknown` for any host',
+      'Considers only requests that are open, or at most this many seconds old. A node that restarted before that period does not cause the state `unknown` for any host',
     ),
   pause: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long',
+      'The longest interval between two requests of a running guest, in seconds. After a node restarts, an address range is `unknown` only for this long',
     ),
   limit: LIMIT.optional(),
   ...READ_QUERY,
@@ -153,69 +156,134 @@ const ROLLOUT = z
   } satisfies ShapeOf<RolloutResponse<AppliedState>>)
   .meta({ id: 'Rollout' });
 
-/** Adds `/v1/rollout/:version`, which tells which hosts were sent the changes of a version, or have applied them. */
-export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
-  const route = createRoute({
-    method: 'get',
-    path: '/v1/rollout/:version',
-    operationId: 'getRollout',
-    tags: ['clients'],
-    summary:
-      'Show the rollout of a version: which affected hosts were sent its changes, or have applied them',
-    ...needs(['read', 'rules']),
-    request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
-    responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },
-  });
-  addRoute(app, route, async (c) => {
-    const version = versionOf(c.req.valid('param').version);
-    const byClaims = c.req.valid('query').applied === 'true';
-    const blockingStates = byClaims ? BLOCKING_STATES.byClaims : BLOCKING_STATES.bySends;
-    const { state: states = blockingStates, active, pause, limit } = c.req.valid('query');
-    const stateThatNeedsClaims = states.find((state) => state === 'applied' || state === 'failed');
-    if (stateThatNeedsClaims && !byClaims)
-      return respond(c, badOption('state', `"${stateThatNeedsClaims}" needs applied=true`));
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
-    const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
-    const pauseMs = pause === undefined ? null : pause * 1000;
-    const options = { states, byClaims, activeSince, pauseMs, limit: pageSize(limit) };
-    const clusterRequests = parts.deliveryTracker.clusterRequests();
-    const result = await parts.scans.run(c.var.http, function* (scan) {
-      const missing = findMissing(scan, version);
-      if (missing !== null) return refuse(missing);
-      const change = yield* readVersionChange(scan, version);
-      const rollout = new Rollout(change, clusterRequests, options);
-      const { counts, failingBefore, hosts, supersededBy } = yield* rollout.run();
-      const complete = blockingStates.every((state) => counts[state] === 0);
-      const { applied: _, failed: __, ...countsWithoutClaims } = counts;
-      const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
-      const silent = clusterRequests.unresponsiveNodes();
-      const { unkept } = change.past.timeline;
-      const body = {
-        version,
-        complete,
-        exact: unkept === null,
-        unkept,
-        supersededBy,
-        counts: byClaims ? counts : countsWithoutClaims,
-        ...(byClaims && { failingBefore }),
-        hosts,
-        truncated,
-        silent,
-      };
-      return ok({ body, version: scan.version });
-    });
-    return respondWith(c, result);
-  });
+/** Not in `QUERY`, because other routes would then refuse them. */
+const WAIT_PARAMETERS = [
+  {
+    name: 'wait',
+    in: 'query',
+    description: 'Wait until the rollout is complete or superseded, or a host has failed',
+    schema: { type: 'boolean' },
+  },
+  { name: 'timeout', in: 'query', description: 'Seconds to wait. Default: 25', schema: { type: 'number' } },
+] as const;
+
+interface RolloutQuery extends z.output<typeof QUERY> {
+  readonly version: number;
+  /** Null for the changes of the version. */
+  readonly path: string | null;
 }
 
-/** Returns a problem if the version does not exist yet, or has left the history. */
-function findMissing({ view, version: newest }: Scan, version: Version): Problem | null {
+interface Report {
+  readonly body: RolloutResponse<AppliedState>;
+  readonly version: Version;
+}
+
+/** Adds `/v1/rollout/:version` and `/v1/delivery/PATH`, which tell which hosts were sent a version, or have applied it. */
+export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
+  const common = {
+    method: 'get' as const,
+    tags: ['clients'],
+    ...needs(['read', 'rules']),
+    parameters: [...WAIT_PARAMETERS],
+    responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },
+  };
+  const ofVersion = createRoute({
+    ...common,
+    path: '/v1/rollout/:version',
+    operationId: 'getRollout',
+    summary:
+      'Show the rollout of a version: which affected hosts were sent its changes, or have applied them',
+    request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
+  });
+  addRoute(app, ofVersion, (c) =>
+    serve(c, { ...c.req.valid('query'), ...c.req.valid('param'), path: null }, parts),
+  );
+  for (const below of ['', `/${REST}`]) {
+    const ofPath = createRoute({
+      ...common,
+      path: `/v1/delivery${below}`,
+      operationId: below ? 'getDelivery' : 'getDeliveryRoot',
+      summary: 'Show which readers of a path were sent it at a version or later, or have applied it',
+      request: { query: queryOf(QUERY.extend({ version: VERSION })) },
+    });
+    addRoute(app, ofPath, (c) => serve(c, { ...c.req.valid('query'), path: c.var.path }, parts));
+  }
+}
+
+async function serve(c: PortContext, query: RolloutQuery, parts: DeliveryParts): Promise<Response> {
+  const { http, search } = c.var;
+  const byClaims = query.applied === 'true';
+  const { state: states = BLOCKING_STATES[byClaims ? 'byClaims' : 'bySends'], active, pause, limit } = query;
+  const stateThatNeedsClaims = states.find((state) => state === 'applied' || state === 'failed');
+  if (stateThatNeedsClaims && !byClaims)
+    return respond(c, badOption('state', `"${stateThatNeedsClaims}" needs applied=true`));
+  if (search !== null && findIgnoredWait(search) !== null)
+    return respond(c, badOption('wait', 'expected true or false; pass the number of seconds in "timeout"'));
+  const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, parts.settings) : ok(0);
+  if (waitMs.type === 'problem') return respond(c, waitMs.problem);
+  // The start of the period is fixed, so that a guest that the change has broken does not become inactive during a wait.
+  const [activeSince, startedAt] = [active === undefined ? 0 : Date.now() - active * 1000, parts.clock.now()];
+  const problem = await ensureReadable(c.var, parts);
+  if (problem !== null) return respond(c, problem);
+  const options = {
+    states,
+    byClaims,
+    activeSince,
+    pauseMs: pause === undefined ? null : pause * 1000,
+    limit: pageSize(limit),
+  };
+  const check = async (): Promise<Checked<Report>> => {
+    const periodMs = active && active * 1000 + parts.clock.now() - startedAt;
+    const findCutOff = periodMs ? await parts.gatewayWatch.findCutOff(periodMs) : () => null;
+    const clusterRequests = parts.deliveryTracker.clusterRequests();
+    return parts.scans.run(http, (scan) => report(scan, query, clusterRequests, { ...options, findCutOff }));
+  };
+  const isFinal = ({ body }: Report) => body.complete || Boolean(body.supersededBy || body.counts.failed);
+  return respondWith(
+    c,
+    await (waitMs.value === 0 ? check() : parts.rolloutWaits.hold(http, waitMs.value, { check, isFinal })),
+  );
+}
+
+function* report(
+  scan: Scan,
+  query: RolloutQuery,
+  clusterRequests: ClusterRequests,
+  options: RolloutOptions,
+): Work<Checked<Report>> {
+  const [version, { states, byClaims }] = [versionOf(query.version), options];
+  const missing = findMissing(scan, query);
+  if (missing !== null) return refuse(missing);
+  const goal = yield* Goal.read(scan, version, query.path);
+  const { counts, failingBefore, hosts, supersededBy } = yield* new Rollout(
+    goal,
+    clusterRequests,
+    options,
+  ).run();
+  const { applied: _, failed: __, ...countsWithoutClaims } = counts;
+  const { unkept } = goal.timeline;
+  const body = {
+    version,
+    complete: BLOCKING_STATES[byClaims ? 'byClaims' : 'bySends'].every((state) => counts[state] === 0),
+    exact: unkept === null,
+    unkept,
+    supersededBy,
+    counts: byClaims ? counts : countsWithoutClaims,
+    ...(byClaims && { failingBefore }),
+    hosts,
+    truncated: [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length,
+    silent: clusterRequests.unresponsiveNodes(),
+  };
+  return ok({ body, version: scan.version });
+}
+
+/** Returns a problem if the version does not exist yet, or if its changes are needed and have left the history. */
+function findMissing({ view, version: newest }: Scan, { version, path }: RolloutQuery): Problem | null {
   if (version > newest)
     return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };
-  if (view.effects().author(version) !== undefined) return null;
+  if (path !== null || view.effects().author(versionOf(version)) !== undefined) return null;
   return {
     reason: 'noLongerKept',
-    message: `the history has no version ${version}, so its changes are not known`,
+    message: `the history has no version ${version}, so its changes are not known; specify the path that you wait for`,
   };
 }

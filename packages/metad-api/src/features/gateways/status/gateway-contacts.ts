@@ -33,6 +33,8 @@ export class GatewayEndpoint {
   /** The fingerprint of the key that it last used. */
   key = '';
   acceptedAt = -Infinity;
+  /** Since when it has been accepted without falling silent. */
+  upSince = -Infinity;
   /** When it last came with a key that is revoked or has expired. */
   refusedAt = -Infinity;
   /** Whether only an invited learner, which is trusted less than other nodes, reports contact with this endpoint. */
@@ -50,6 +52,11 @@ export class GatewayEndpoint {
   constructor(name: string, address: string) {
     this.name = name;
     this.address = address;
+  }
+
+  noteAccepted(time: number): void {
+    if (time - this.acceptedAt >= SILENCE_MS) this.upSince = time;
+    this.acceptedAt = Math.max(this.acceptedAt, time);
   }
 
   get lastSeenAt(): number {
@@ -120,7 +127,7 @@ export class GatewayContacts {
     const now = this.#clock.now();
     // `metad-gateway setup` tries a new key without a digest, while the running gateway still needs the old one.
     if (digest !== undefined || !this.isRecent(endpoint.confirmedAt)) endpoint.key = key.fingerprint;
-    endpoint.acceptedAt = now;
+    endpoint.noteAccepted(now);
     if (digest === undefined) return false;
     if (endpoint.report?.digest !== digest) return true;
     endpoint.confirmedAt = now;

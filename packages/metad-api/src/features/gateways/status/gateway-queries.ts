@@ -174,7 +174,7 @@ export class GatewayQueries {
     const endpoint = key && this.#admit(key.name, row, lastSeenAt);
     if (key === null || endpoint === null) return null;
     if (lastSeenAt > endpoint.lastSeenAt) endpoint.key = row.key;
-    endpoint.acceptedAt = Math.max(endpoint.acceptedAt, timeOf(row.accepted));
+    endpoint.noteAccepted(timeOf(row.accepted));
     endpoint.refusedAt = Math.max(endpoint.refusedAt, timeOf(row.refused));
     const { digest, hearsay: isUntrusted } = row;
     const confirmedAt = timeOf(row.confirmed);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Setting, writeOf } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { AssignmentStatus } from '../../../client/gateway-assignments.ts';
 import type {
   GatewayDetails,
@@ -33,6 +33,8 @@ const SHUTDOWN_MS = 3_600_000;
 const PEER_TIMEOUT_MS = 500;
 /** For the metrics, the hosts of unserved NICs are looked up this often. */
 const UNSERVED_UPDATE_MS = 30_000;
+/** The guests of a gateway that has come back repeat their requests within this time. */
+const RECONNECT_MS = 30_000;
 
 interface WatchParts extends QueryParts {
   readonly freshness: Freshness;
@@ -119,6 +121,49 @@ export class GatewayWatch {
     return this.#collect(view)
       .filter(({ name, wasSeen, markedOff }) => names.includes(name) && wasSeen && markedOff === null)
       .flatMap(({ name, endpoints }) => (endpoints.length === 0 ? name : []));
+  }
+
+  /**
+   * Returns a function that tells why a host's requests of the last `periodMs` may not have reached any node. The function
+   * returns null if no gateway is in their way.
+   */
+  async findCutOff(
+    periodMs: number,
+  ): Promise<(host: string | null, clients: readonly string[]) => string | null> {
+    const { feed, clock, gatewayContacts, gateways } = this.#parts;
+    await this.refresh();
+    await this.updateUnservedHosts();
+    if (!feed.isLive) return () => 'this node is stopping';
+    const [known, keys] = feed.read((view) => [this.#collect(view), gateways.keys(view)] as const);
+    const isSteady = ({ acceptedAt, refusedAt, upSince }: GatewayEndpoint): boolean =>
+      gatewayContacts.isRecent(acceptedAt) &&
+      acceptedAt > Math.max(refusedAt, clock.now() - periodMs) &&
+      upSince <= clock.now() - Math.min(periodMs, RECONNECT_MS);
+    const down = known.filter(
+      ({ wasSeen, markedOff, endpoints }) =>
+        (wasSeen || endpoints.length > 0) && !markedOff && !endpoints.some(isSteady),
+    );
+    const unserved = new Map(
+      known.flatMap(({ name, endpoints }) => this.#unserved.at(endpoints).map((host) => [host, name])),
+    );
+    // Without its report, a gateway may have any NIC in its networks that no other gateway reports.
+    const mayHave = ({ name, endpoints: [last] }: KnownGateway, nic: string): boolean =>
+      last?.report
+        ? last.report.served.has(nic)
+        : gatewayContacts.find([nic]).length === 0 &&
+          keys.some((key) => key.name === name && key.reads(networkNameOf(nic)));
+    return (host, clients) => {
+      if (host !== null && unserved.has(host))
+        return `the gateway ${unserved.get(host)} does not serve its VM`;
+      const nics = clients.filter(isMacClient);
+      const hasMoved = gatewayContacts
+        .find(nics)
+        .some(({ gateway }) => !down.some(({ name }) => name === gateway));
+      const gateway = hasMoved ? undefined : down.find((one) => nics.some((nic) => mayHave(one, nic)));
+      return gateway
+        ? `the gateway ${gateway.name} has not been in contact with the cluster the whole time`
+        : null;
+    };
   }
 
   list(view: StateView): GatewayStatusList {

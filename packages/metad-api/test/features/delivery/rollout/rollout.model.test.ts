@@ -3,6 +3,7 @@ import { isAtOrBelow } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/effort.ts';
+import type { Rollout } from '../../../../src/client/delivery.ts';
 import { REQUEST_LIMITS } from '../../../../src/features/request-log/quota.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';
 import { ModelGuests, markOf } from '../../../support/model-guests.ts';
@@ -34,8 +35,8 @@ type Step =
       readonly readsFirst: boolean;
     }
   | { readonly type: 'restart' }
-  /** Everybody repeats its requests. `byKey`: one for each key instead of `/self`. */
-  | { readonly type: 'again'; readonly byKey: boolean };
+  /** Everybody repeats its requests. */
+  | { readonly type: 'again' };
 
 const write = (command: ContentCommand): Step => ({ type: 'write', command });
 const put = (...paths: string[]) =>
@@ -118,12 +119,12 @@ const EXAMPLES: Readonly<Record<string, readonly Step[]>> = {
     release('web', A),
     bind('web', C),
   ],
-  'a new key is read by itself': [
+  'a host gets a new key': [
     put('/a/d', '/x/d'),
     host('web', A, '/a'),
     read(A, '/self'),
     write({ type: 'merge', tree: 'mapping', leaves: [[`/${A}/g/m`, '/x']] }),
-    { type: 'again', byKey: true },
+    { type: 'again' },
   ],
 };
 
@@ -141,7 +142,7 @@ function stepsOf({ clients, queries, start, command }: World, byClaims = false):
     { weight: 12, arbitrary: command.map(write) },
     { weight: byClaims ? 4 : 12, arbitrary: request },
     ...(byClaims ? [{ weight: 12, arbitrary: claim }] : []),
-    { weight: 3, arbitrary: fc.record({ type: fc.constant('again'), byKey: fc.boolean() }) },
+    { weight: 3, arbitrary: fc.record({ type: fc.constant('again') }) },
     { weight: 2, arbitrary: fc.record({ type: fc.constant('undo'), back: fc.nat(2) }) },
     { weight: 1, arbitrary: fc.record({ type: fc.constant('erase'), path: fc.constantFrom('/a', '/') }) },
     { weight: 1, arbitrary: fc.constant({ type: 'restart' }) },
@@ -188,14 +189,12 @@ async function play(
     await observe();
   };
 
-  const readAgain = async (byKey: boolean): Promise<void> => {
+  const readAgain = async (): Promise<void> => {
     // After a restart, only recent requests can prove that nothing is missing.
     if (hasRestarted) node.clock.advance(61_000);
     // Claims on different nodes are ordered by their ages. With equal ages, the order of the nodes' answers would decide.
     else if (byClaims) node.clock.advance(5000);
-    // A path with claims needs its own.
-    const isSplit = byKey && !byClaims;
-    const paths = new Set(guests.got.flatMap(({ path }) => (isSplit && path === '/self' ? KEYS : path)));
+    const paths = new Set(guests.got.map(({ path }) => path));
     for (const client of clients) {
       for (const path of paths) {
         await guests.read(client, path, 1);
@@ -217,7 +216,7 @@ async function play(
     for (const step of steps) {
       if (step.type === 'write') await apply([marked(step.command, node.replica.version() + 1)]);
       else if (step.type === 'erase') await apply([step]);
-      else if (step.type === 'again') await readAgain(step.byKey);
+      else if (step.type === 'again') await readAgain();
       else if (step.type === 'undo') {
         const version = versions().at(-1 - step.back);
         if (version !== undefined)
@@ -229,9 +228,11 @@ async function play(
         if (step.readsFirst) await guests.read(step.client, step.path, step.at);
         await guests.claim(step.client, step.path, step.at, step.fails);
       } else await guests[step.type](step.client, step.path, step.at);
+      const had = byClaims ? guests.applied : guests.got;
+      const ofPath = await node.get<Rollout>(`/v1/delivery?version=${node.replica.version()}&${asked}`);
+      if (ofPath.complete) expect(guests.lacksPresent(had), 'the root has passed').toEqual([]);
       for (const version of versions()) {
         const { complete, counts, hosts } = await node.rollout(version, asked);
-        const had = byClaims ? guests.applied : guests.got;
         if (complete) expect(guests.lacks(version, had), `version ${version} has passed`).toEqual([]);
         for (const { address, path, lockedOut } of hosts.filter(({ state }) => state === 'failed')) {
           if (lockedOut && guests.isLockedOutBy(version, address ?? '', path ?? '')) continue;
@@ -305,7 +306,7 @@ describe.for([...WORLDS, LEASES, BOOTS])('$name', (world) => {
     const seen = { failed: 0, delivered: 0 };
     await fc.assert(
       fc.asyncProperty(stepsOf(world, true), (steps) =>
-        play(world, [...steps, { type: 'again', byKey: false }], seen, true),
+        play(world, [...steps, { type: 'again' }], seen, true),
       ),
       CLAIM_RUNS,
     );

@@ -323,9 +323,6 @@ test('a host that was only sent a later value has not had the version, and one t
     supersededBy: later,
     hosts: [{ host: 'b', supersededBy: later, reason: `version ${later} has replaced the change` }],
   });
-  await node.write('PUT', '/v1/data/roles/web/port', '81');
-  await node.read(B, '/self');
-  expect(await node.rollout(version)).toMatchObject({ complete: true, supersededBy: null });
 });
 
 test('other writes push no answer out of the log, and many changes make a host unknown', async () => {
@@ -378,14 +375,15 @@ test.for([
   ['a later layer', 'PUT', '/v1/data/nodes/a/port', '1'],
   ['another mapping', 'PATCH', '/v1/hosts/a', { mapping: { role: '/roles/db' } }],
   ['a rule', 'PATCH', '/v1/hosts/a', { rules: [{ path: '/nodes', mode: 1 }] }],
-  ['a value below it', 'POST', '/v1/data/roles/web/port', { tcp: '1' }],
-] as const)('%s supersedes a value that was not sent', async ([, method, target, body]) => {
+] as const)('if %s hides a value, a host is behind until it has read again', async ([, method, target, body]) => {
   const { node, change } = await shop();
   await node.write('PATCH', '/v1/hosts/a', { mapping: { role: ['/roles/web', '/nodes/a'] } });
-  const version = await change();
-  const later = await node.write(method, target, body);
   await node.read(A, '/self');
-  expect(await node.rollout(version)).toMatchObject({ complete: false, supersededBy: later });
+  const version = await change();
+  await node.write(method, target, body);
+  expect((await node.states(version)).a).toBe('behind');
+  await node.read(A, '/self');
+  expect(await node.rollout(version)).toMatchObject({ complete: true, supersededBy: null });
 });
 
 test('a response with a version that is newer than the look proves nothing', async () => {
@@ -518,14 +516,16 @@ test('a restart also hides the requests of a host that an undo has brought back'
   expect((await node.states(await change())).a).toBe('unknown');
 });
 
-test('a member that has been away for longer than "active" leaves nothing unknown', async () => {
+test('a member that has been away for longer than "active" may still have guests with old data', async () => {
   const { node, change } = await shop();
+  await node.read(A, '/self', { at: 2 });
   const version = await change();
+  await node.read(B, '/self');
   const survey: Replica['survey'] = async () => ({ type: 'silent', reason: 'it is down', awayMs: 90_000 });
   Object.assign(node.replica, { survey });
-  expect((await node.states(version, 'active=120')).a).toBe('unknown');
+  expect(await node.states(version, 'active=60')).toMatchObject({ a: 'unknown', b: 'delivered' });
   expect(await node.rollout(version, 'active=60')).toMatchObject({
-    complete: true,
+    complete: false,
     silent: [{ node: 2, awaySince: expect.any(String) }],
   });
 });
@@ -568,7 +568,7 @@ test('a proxy that is taken away puts its guests behind, and so does the undo un
   expect(await node.states(undone)).toEqual({ tenant: 'delivered' });
 });
 
-test('a later version whose changes are not kept makes the result inexact, and later responses prove nothing', async () => {
+test('a later version whose changes are not kept makes the result inexact', async () => {
   const { node, change } = await shop();
   const leaves = (text: string) => ['x', 'y'].map((name) => [`/big/${name}`, text.repeat(600_000)] as const);
   const large = (text: string) =>
@@ -580,11 +580,11 @@ test('a later version whose changes are not kept makes the result inexact, and l
   await node.read(A, '/self');
   const unkept = large('2').version;
   await node.read(B, '/self');
-  expect(await node.states(version)).toEqual({ a: 'delivered', b: 'unknown', c: 'idle' });
+  expect(await node.states(version)).toEqual({ a: 'delivered', b: 'delivered', c: 'idle' });
   expect(await node.rollout(version)).toMatchObject({ exact: false, unkept });
   large('3');
   await node.read(C, '/self');
-  expect(await node.states(unkept)).toEqual({ a: 'behind', b: 'delivered', c: 'unknown' });
+  expect(await node.states(unkept)).toEqual({ a: 'behind', b: 'delivered', c: 'delivered' });
 });
 
 test('a member answers for many hosts in several pages', async () => {

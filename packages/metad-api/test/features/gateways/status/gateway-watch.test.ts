@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import type { Rollout } from '../../../../src/client/delivery.ts';
 import type { RosterPage } from '../../../../src/client/delivery-states.ts';
 import { restoredGatewayKeys } from '../../../../src/features/records/gateway-keys.ts';
 import { GatewayCluster, LEARNER, NODES, TICK_MS } from '../../../support/gateway-cluster.ts';
 import { guideVm, HEALTHY, VM_UUID } from '../../../support/test-gateway.ts';
-import { askManage } from '../../../support/test-node.ts';
+import { askManage, versionOf } from '../../../support/test-node.ts';
 
 const [MAC, NIC] = ['52:54:00:00:00:13', '52:54:00:00:00:13@red'];
 const WITH_VM = { vms: [guideVm(NIC, { name: 'web-vm' })] };
@@ -528,4 +529,33 @@ test('a late attempt to enroll a VM does not restore a host that was deleted sin
 
   expect((await enroll()).headers.get('idempotency-replayed')).toBe('true');
   expect(await (await cluster.manage('GET', '/v1/hosts')).json()).toMatchObject({ hosts: [] });
+});
+
+test('with "active", a host is unknown in a rollout while its gateway is down, and shortly after', async () => {
+  const cluster = new GatewayCluster();
+  await cluster.manage('PUT', '/v1/hosts/web', { macs: [NIC], data: { port: '80' } });
+  const hypervisor = cluster.start(await cluster.addKey('hv'), { report: WITH_VM });
+  await cluster.pass(2 * MINUTE);
+  const version = versionOf(await cluster.manage('PUT', '/v1/data/nodes/web/port', '81'));
+  const blocking = async (): Promise<unknown> => {
+    const response = await cluster.manage('GET', `/v1/rollout/${version}?active=60`);
+    return ((await response.json()) as Rollout).hosts;
+  };
+  const unknown = [{ host: 'web', state: 'unknown', reason: expect.stringContaining('the gateway hv') }];
+  expect(await blocking()).toEqual([]);
+  cluster.running.delete(hypervisor);
+  await cluster.pass(2 * MINUTE);
+  expect(await blocking()).toMatchObject(unknown);
+  cluster.running.add(hypervisor);
+  await cluster.pass(2 * TICK_MS);
+  expect(await blocking()).toMatchObject(unknown);
+  await cluster.pass(MINUTE);
+  expect(await blocking()).toEqual([]);
+  // After a restart of all nodes, none has the report of the gateway.
+  cluster.running.delete(hypervisor);
+  cluster.restart(...NODES);
+  await cluster.pass(2 * MINUTE);
+  expect(await blocking()).toMatchObject(unknown);
+  await cluster.manage('PUT', '/v1/gateway-status/hv', { off: true });
+  expect(await blocking()).toEqual([]);
 });
