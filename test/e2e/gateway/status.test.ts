@@ -75,7 +75,17 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   ]);
   stop();
   await untilAllShow({ ...lasting, dying: 'silent silent' });
-  expect(await metadctl('rollout', `${withDb.version}`, '--active', '5s', '--timeout', '1s', ...cluster.endpoints(1))).toMatchObject({
+  expect(
+    await metadctl(
+      'rollout',
+      `${withDb.version}`,
+      '--active',
+      '5s',
+      '--timeout',
+      '1s',
+      ...cluster.endpoints(1),
+    ),
+  ).toMatchObject({
     code: 1,
     output: expect.stringMatching(/^unknown +db .*the gateway remote does not serve its VM/m),
   });

@@ -11,11 +11,18 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { standsAlone } from '../commands/command-table.ts';
-import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNCHANGED_RESULT_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
+import {
+  ERASES_HIDDEN_LEVEL,
+  EXACT_CONDITIONS_LEVEL,
+  HOSTS_LEVEL,
+  UNCHANGED_RESULT_LEVEL,
+  UNDO_LEVEL,
+} from '../commands/feature-level.ts';
 import type { HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { VERSION_STEP, type Version, version } from '../commands/version.ts';
 import { CommandSize } from './command-size.ts';
+import { type ContentChange, withRecords } from './content-change.ts';
 import { eraseOldValues } from './erase.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history/history-table.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './history/kept-values.ts';
@@ -23,7 +30,7 @@ import { HISTORY_ONLY, PriorValues, type Recording } from './history/prior-value
 import { ClientRows } from './hosts/client-rows.ts';
 import { HostEdits } from './hosts/host-edits.ts';
 import { HostPlan } from './hosts/host-plan.ts';
-import { findOwnerChanges, ownerChanges } from './hosts/owner-changes.ts';
+import { ownerChanges } from './hosts/owner-changes.ts';
 import { RecordEdits } from './hosts/record-edits.ts';
 import { isRegistration, planRegistration, type Registration } from './hosts/registration.ts';
 import { byTable } from './operations-by-table.ts';
@@ -33,7 +40,8 @@ import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
 import { areGatewayFlags, SettingsTable } from './settings/settings-table.ts';
 import { StrictWrites } from './strict-writes.ts';
-import { type ChangedRows, changesOf, clientsOf, joinChanges, type OwnerChanges } from './tables/change.ts';
+import { changesOf, joinChanges } from './tables/change.ts';
+import { beginDeletions } from './tables/deletions.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
 import { type Effect, type Position, timeOfWrite } from './tables/position.ts';
@@ -64,12 +72,6 @@ export const REPAIR_AUTHOR = 'a repair';
 
 /** The author and the undo budget of the version that withdraws the keys of former voters. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
-
-interface ContentChange extends ChangedRows {
-  /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
-  readonly hasOldVersions?: boolean;
-  readonly owners?: OwnerChanges | undefined;
-}
 
 /**
  * Applies commands to the rows. The result depends only on the command, the rows and the Position (version, time,
@@ -205,6 +207,8 @@ export class CommandApplier {
     const featureLevel = Math.max(level, before.featureLevel);
     // Release 0.1.0 did not record which versions set the rules, so all rules are attributed to the newest version.
     if (before.featureLevel < UNDO_LEVEL && featureLevel >= UNDO_LEVEL) this.#rules.touchAll(before.version);
+    if (before.featureLevel < EXACT_CONDITIONS_LEVEL && featureLevel >= EXACT_CONDITIONS_LEVEL)
+      beginDeletions(this.#settings, before.version);
     const hasHosts =
       before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#createMappedHosts(before);
     const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
@@ -354,7 +358,8 @@ export class CommandApplier {
       this.#makeVersion(write, { time, before }, (recording) => {
         const changed = change(recording);
         if (hosts === null) return changed;
-        if (!isRegistration(operations, this.#records)) return this.#withRecords(changed, hosts, recording);
+        if (!isRegistration(operations, this.#records))
+          return withRecords(changed, hosts, this.#clients, recording);
         const records = hosts.finishNew(recording);
         return { ...changed, records, owners: ownerChanges([], records.clients) };
       });
@@ -385,21 +390,6 @@ export class CommandApplier {
     return effect ?? refused({ type: 'notKept' });
   }
 
-  /**
-   * Updates the owners of the changed clients, and writes the records. Call it after the mappings and rules are
-   * written.
-   */
-  #withRecords(changed: ContentChange, hosts: HostEdits, recording: Recording): ContentChange {
-    const { mapping, rules } = changed;
-    const clients =
-      mapping === 'many'
-        ? this.#clients.all()
-        : [...new Set([...(mapping ? clientsOf(mapping) : []), ...(rules ?? [])])];
-    hosts.follow(clients);
-    const owners = findOwnerChanges(hosts, clients, mapping);
-    return { ...changed, owners, records: hosts.finish(clients, recording) };
-  }
-
   /** Runs `change` and records it as a new version, unless it changes nothing. */
   #makeVersion(
     { author, undoBytes }: Pick<WriteCommand, 'author' | 'undoBytes'>,
@@ -412,7 +402,11 @@ export class CommandApplier {
     const keptWriter = undoBytes ? this.#kept.begin(next, undoBytes) : null;
     const target = undoBytes === null ? HISTORY_ONLY : keptWriter;
     const prior = new PriorValues(this.#limits.history.maxVersionBytes, target);
-    const changed = change({ version: next, prior });
+    const changed = change({
+      version: next,
+      prior,
+      notesDeletions: before.featureLevel >= EXACT_CONDITIONS_LEVEL,
+    });
     const changes = changesOf(changed, next);
     if (changes.length === 0) {
       const mark = before.featureLevel >= UNCHANGED_RESULT_LEVEL && ({ isUnchanged: true } as const);

@@ -13,8 +13,6 @@ import type { Tree } from './tables/tree.ts';
 const ROWS_PER_HOST = 5;
 /** A longer path is treated as several rows, because it is stored in several tables and indexes. */
 const PATH_CHARACTERS_PER_ROW = 128;
-/** Searching this much of the history takes about as long as writing one row. */
-const SEARCHED_BYTES_PER_ROW = 400;
 
 interface Parts {
   readonly trees: { readonly [tree in TreeName]: Tree };
@@ -54,8 +52,7 @@ export class CommandSize {
       ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
     );
     if (scansMappings && clients.exceed(maxRows)) return Infinity;
-    const checked =
-      preconditions.length + conditions.searchedBytes(preconditions, before) / SEARCHED_BYTES_PER_ROW;
+    const checked = preconditions.length + conditions.workOf(preconditions, before, maxRows);
     const rows = operations.reduce((sum, one) => sum + this.#rowsOf(one), Math.ceil(checked));
     if (rows > maxRows || !clearsAny(operations)) return rows;
     const { data, mapping } = byTable(operations);

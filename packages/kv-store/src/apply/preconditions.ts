@@ -1,7 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { ConditionKind, Precondition } from '../commands/command.ts';
-import { VISIBLE_EQUALS_LEVEL } from '../commands/feature-level.ts';
+import { EXACT_CONDITIONS_LEVEL, VISIBLE_EQUALS_LEVEL } from '../commands/feature-level.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { profilePathOf } from '../commands/profile.ts';
 import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
@@ -11,10 +11,16 @@ import { decodeNames } from './history/history-changes.ts';
 import { ClientRows } from './hosts/client-rows.ts';
 import { RegistryView } from './hosts/registry-view.ts';
 import { SettingsTable } from './settings/settings-table.ts';
+import { Deletions } from './tables/deletions.ts';
 import type { Position } from './tables/position.ts';
 
 /** Maximum number of versions to search for changes below a path. The search delays all writes. */
 export const MAX_LOOK_BACK_VERSIONS = 10_000;
+/** Searching this much of the history, or this many rows, takes about as long as writing one row. */
+const SEARCHED_PER_ROW = { bytes: 400, rows: 4 };
+
+/** For a branch, the history is searched if it reaches back far enough, because the branch may be large. */
+type Result = 'holds' | 'fails' | 'askHistory' | 'askRows';
 
 /** An `unchangedSince` that needs a search in the history. */
 interface PendingCondition {
@@ -29,7 +35,10 @@ interface PendingCondition {
 export class Preconditions {
   readonly #trees: { readonly [tree in TreeName]: ReturnType<typeof prepareTree> };
   readonly #changesAfter: Database.Statement<[version: number], [version: number, changes: string | null]>;
-  readonly #bytesAfter: Database.Statement<[version: number], number>;
+  readonly #historyAfter: Database.Statement<
+    [version: number],
+    { bytes: number; lastUnlisted: number | null }
+  >;
   readonly #registry: RegistryView;
   readonly #rulesVersion: Database.Statement<[host: string], number>;
   readonly #clients: ClientRows;
@@ -46,18 +55,34 @@ export class Preconditions {
     this.#changesAfter = db
       .prepare<[number], [number, string | null]>('SELECT version, changes FROM history WHERE version > ?')
       .raw();
-    this.#bytesAfter = db
-      .prepare<[number], number>('SELECT total(bytes) FROM main.history WHERE version > ?')
-      .pluck();
+    this.#historyAfter = db.prepare(
+      `SELECT total(bytes) AS bytes, max(iif(octet_length(changes) IS NULL, version, NULL)) AS lastUnlisted
+       FROM main.history WHERE version > ?`,
+    );
   }
 
-  /** The size of the history that `firstFailing` would search, at most. */
-  searchedBytes(preconditions: readonly Precondition[], position: Position): number {
-    let since = position.version;
-    for (const one of preconditions)
-      if (one.type === 'unchangedSince' && one.version < since && this.#check(one, position) === 'askHistory')
-        since = one.version;
-    return since === position.version ? 0 : (this.#bytesAfter.get(since) ?? 0);
+  /** The most that `firstFailing` would search, as a number of written rows. The count may stop above `maxRows`. */
+  workOf(preconditions: readonly Precondition[], position: Position, maxRows: number): number {
+    const searches = preconditions.flatMap((one) =>
+      one.type === 'unchangedSince' && one.version < position.version
+        ? { ...one, result: this.#check(one, position) }
+        : [],
+    );
+    const since = Math.min(
+      ...searches.flatMap(({ result, version }) => (result === 'askHistory' ? version : [])),
+    );
+    const history = since === Infinity ? undefined : this.#historyAfter.get(since);
+    let work = (history?.bytes ?? 0) / SEARCHED_PER_ROW.bytes;
+    for (const one of searches) {
+      const needsRows =
+        one.result === 'askRows' ||
+        (one.result === 'askHistory' && one.version < (history?.lastUnlisted ?? 0));
+      const branch = needsRows && work <= maxRows ? this.#branchOf(one, position) : null;
+      work +=
+        (branch?.deletions.countSearched(branch.path, (maxRows + 1) * SEARCHED_PER_ROW.rows) ?? 0) /
+        SEARCHED_PER_ROW.rows;
+    }
+    return work;
   }
 
   /** The index of the first precondition that fails; null if all hold. */
@@ -66,14 +91,30 @@ export class Preconditions {
     const pending: PendingCondition[] = [];
     for (const [index, condition] of preconditions.entries()) {
       const result = this.#check(condition, position);
-      if (result === 'fails') return this.#firstChanged(pending) ?? index;
-      if (result === 'askHistory' && condition.type === 'unchangedSince')
-        pending.push({ ...condition, index });
+      const search = condition.type === 'unchangedSince' ? { ...condition, index } : null;
+      if (search !== null && result === 'askHistory') pending.push(search);
+      else if (
+        search !== null && result === 'askRows' ? !this.#holdsByRows(search, position) : result === 'fails'
+      )
+        return this.#firstChanged(pending, position) ?? index;
     }
-    return this.#firstChanged(pending);
+    return this.#firstChanged(pending, position);
   }
 
-  #check(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
+  #holdsByRows(condition: PendingCondition, position: Position): boolean {
+    const branch = this.#branchOf(condition, position);
+    return branch?.deletions.isUnchanged(branch.path, condition.version) ?? false;
+  }
+
+  /** Returns the branch of a condition, or null if its rows can't tell whether it has changed. */
+  #branchOf(condition: Omit<PendingCondition, 'index'>, { featureLevel, versionFloor }: Position) {
+    const { tree, path, version } = condition;
+    if (featureLevel < EXACT_CONDITIONS_LEVEL || version < versionFloor || tree === 'rules') return null;
+    if (tree === 'data' || tree === 'mapping') return { deletions: this.#trees[tree].deletions, path };
+    return { deletions: this.#trees.data.deletions, path: dataPathOfCondition(condition) };
+  }
+
+  #check(condition: Precondition, position: Position): Result {
     const { tree, path } = condition;
     if (tree === 'setting')
       return resultOf(condition.type === 'equals' && this.#settings.get(path.slice(1)) === condition.value);
@@ -148,7 +189,7 @@ export class Preconditions {
   /**
    * Returns the index of the first pending condition that a later change breaks, or null. Reads the history only once.
    */
-  #firstChanged(pending: readonly PendingCondition[]): number | null {
+  #firstChanged(pending: readonly PendingCondition[], position: Position): number | null {
     if (pending.length === 0) return null;
     const byPath = groupByPath(pending);
     const since = Math.min(...pending.map(({ version }) => version));
@@ -156,9 +197,10 @@ export class Preconditions {
     const fail = (conditions: readonly PendingCondition[], changedAt: number) => {
       for (const { index, version } of conditions) if (version < changedAt) first = Math.min(first, index);
     };
+    let lastUnlisted = 0;
     for (const [changedAt, changes] of this.#changesAfter.iterate(since)) {
-      // The names were too large to keep: anything may have changed.
-      if (changes === null) fail(pending, changedAt);
+      // The names were too large to keep, so only the rows can tell what has changed.
+      if (changes === null) lastUnlisted = Math.max(lastUnlisted, changedAt);
       else {
         for (const [kind, name] of decodeNames(changes)) {
           if (kind === 'rules') fail(byPath.get(`rules:/${name}`) ?? [], changedAt);
@@ -172,19 +214,22 @@ export class Preconditions {
         }
       }
     }
+    for (const one of pending)
+      if (one.index < first && one.version < lastUnlisted && !this.#holdsByRows(one, position))
+        first = one.index;
     return first === Number.POSITIVE_INFINITY ? null : first;
   }
 }
 
 /**
- * Evaluates `unchangedSince` as far as possible from the version numbers alone. The condition fails if the history does
+ * Evaluates `unchangedSince` as far as possible from the version numbers alone. The rows must tell if the history does
  * not reach back far enough, or if too many versions would have to be searched.
  */
-function lookBack(version: Version, position: Position): 'holds' | 'fails' | 'askHistory' {
+function lookBack(version: Version, position: Position): Result {
   if (version === position.version) return 'holds';
   const canSearchHistory =
     version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
-  return canSearchHistory ? 'askHistory' : 'fails';
+  return canSearchHistory ? 'askHistory' : 'askRows';
 }
 
 function groupByPath(pending: readonly PendingCondition[]): Map<string, PendingCondition[]> {
@@ -213,6 +258,7 @@ function resultOf(holds: boolean): 'holds' | 'fails' {
 
 function prepareTree(db: Database.Database, table: TreeName) {
   return {
+    deletions: new Deletions(db, table),
     row: db.prepare<[path: string], { readonly hidden: 0 | 1; readonly version: number }>(
       `SELECT hidden, version FROM ${table} WHERE path = ?`,
     ),

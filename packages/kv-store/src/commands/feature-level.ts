@@ -110,6 +110,9 @@ export const STANDALONE_LEVEL = 10;
 /** A write may be strict, and a deletion may be limited to lists: see strict-writes.ts. */
 export const STRICT_WRITES_LEVEL = 10;
 
+/** Deletions are recorded, so that a condition on a branch does not depend on the history: see deletions.ts. */
+export const EXACT_CONDITIONS_LEVEL = 10;
+
 /** The result of a write says if it has changed nothing. Nodes of 0.10.0 cannot read that in a leader's response. */
 export const UNCHANGED_RESULT_LEVEL = 10;
 

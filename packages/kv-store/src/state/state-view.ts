@@ -167,14 +167,6 @@ export class StateView {
     });
   }
 
-  /**
-   * The first version after this one that changed too many names for the history to list them; null if there is none.
-   * @internal
-   */
-  firstUnlistedAfter(since: Version): Version | null {
-    return this.#openAdditions().unlisted.get(since) ?? null;
-  }
-
   /** Versions that can still be undone, although the history does not have them anymore. Paged like `history`. */
   undoableBeforeHistory(page: { readonly before: Version | null; readonly limit: number }): HistoryEntry[] {
     return this.#openAdditions()
@@ -393,11 +385,6 @@ function prepareAdditions(db: Database.Database) {
          ORDER BY version DESC LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
-    unlisted: db
-      .prepare<[since: number], Version>(
-        'SELECT version FROM history WHERE version > ? AND changes IS NULL ORDER BY version LIMIT 1',
-      )
-      .pluck(),
     kept: new KeptBranches(db),
     request: db.prepare<[key: string], { author: string | null }>(
       'SELECT author FROM requests LEFT JOIN history USING (version, time) WHERE key = ?',

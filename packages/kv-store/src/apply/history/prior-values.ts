@@ -17,6 +17,8 @@ export interface Recording {
   readonly version: Version;
   /** Receives the old values; null if they are not recorded. */
   readonly prior: PriorValues | null;
+  /** Whether removed rows are noted for the conditions on branches: see `Deletions`. */
+  readonly notesDeletions?: boolean;
 }
 
 /**

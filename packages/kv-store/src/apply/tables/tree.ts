@@ -6,6 +6,7 @@ import type { Version } from '../../commands/version.ts';
 import { RowInserter } from '../../files/row-inserter.ts';
 import type { PriorValues, Recording } from '../history/prior-values.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
+import { Deletions } from './deletions.ts';
 import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
 
 /** The change of one row. Has no old value, because all old values together may not fit in memory: see PriorValues. */
@@ -32,6 +33,7 @@ export class Tree {
   readonly #limits: LargeLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #large: LargeEdits;
+  readonly #deletions: Deletions;
   readonly #added: RowInserter<[path: string, hidden: number, value: string, version: number]>;
   readonly #set: RowInserter<[path: string, hidden: 0, value: string, version: number]>;
 
@@ -40,6 +42,7 @@ export class Tree {
     this.#limits = limits;
     this.#statements = prepareStatements(db, table);
     this.#large = new LargeEdits(db, table, limits);
+    this.#deletions = new Deletions(db, table);
     const insert = `INSERT OR FAIL INTO main.${table} (path, hidden, value, version)`;
     this.#added = new RowInserter(db, insert);
     const update = 'ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version';
@@ -79,6 +82,7 @@ export class Tree {
     if (prior !== null && removesAny) this.#noteRemoved(edits, prior);
     if (clearsOnly) for (const path of netChange.cleared) this.#removeWithBelow(path);
     else this.#write(edits, version);
+    if (removesAny && recording.notesDeletions) this.#recordDeletions(edits, new Set(), version);
     const toRecheck = clearsOnly ? this.#nearestAbove(netChange.cleared) : this.#findRowsToRecheck(edits);
     return this.#refreshEdited(edits, toRecheck, version);
   }
@@ -198,13 +202,18 @@ export class Tree {
    * Applies a very large removal. Only the rows that the commands list explicitly are handled one by one; LargeEdits
    * removes the others.
    */
-  #applyLarge({ cleared, removed, leaves }: NetChange, { version, prior }: Recording): TreeChange {
+  #applyLarge(
+    { cleared, removed, leaves }: NetChange,
+    { version, prior, notesDeletions }: Recording,
+  ): TreeChange {
     const namedPaths = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
     const edits = this.#plan({ cleared: [], removed: [...cleared, ...removed], leaves }, prior);
     if (prior !== null) this.#noteRemoved(edits, prior);
     const keptWriter = prior?.noteMany() ?? null;
+    const branches = notesDeletions && this.#deletions.branchesBelow(cleared, namedPaths);
     const removedLeaves = this.#large.removeBelow(cleared, namedPaths, { version, keptWriter });
     this.#write(edits, version);
+    if (branches) this.#recordDeletions(edits, branches, version);
     const toRecheck = this.#findRowsToRecheck(edits);
     for (const path of this.#nearestAbove([...namedPaths])) toRecheck.add(path);
     // A leaf whose value is unchanged needs the check too, because the rows that hid it may be removed.
@@ -257,6 +266,13 @@ export class Tree {
       const before = prior.takesValues ? this.#statements.value.get(path) : undefined;
       prior.note([this.#name, path, before ?? null, 1]);
     }
+  }
+
+  /** `branches` has those that have lost rows besides the edits. */
+  #recordDeletions(edits: Edits, branches: Set<string>, version: Version): void {
+    for (const [path, { before = 0, value }] of edits)
+      if (value === undefined) branches.add(this.#deletions.branchOf(path, before));
+    this.#deletions.record(branches, version);
   }
 
   #write(edits: Edits, version: Version): void {

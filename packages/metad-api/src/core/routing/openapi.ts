@@ -2,10 +2,11 @@ import { createRoute, OpenAPIHono, type RouteConfig } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { answerOf } from '../http/answer.ts';
 import {
+  CHANGED_HEADER,
   ERROR_HEADER,
   REQUEST_ID_HEADER,
   STALE_HEADER,
-  UNDO_HEADER, CHANGED_HEADER,
+  UNDO_HEADER,
   VERSION_HEADER,
   WARNING_DETAILS_HEADER,
   WARNING_HEADER,

@@ -1,5 +1,5 @@
-import type { Obstacle, Operations, Precondition, StateSource, Version } from '@metad/kv-store';
-import { dataPathOfCondition, isUndo, type StateView } from '@metad/kv-store/internal';
+import type { Obstacle, Operations, Precondition, Version } from '@metad/kv-store';
+import { dataPathOfCondition, isUndo } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
@@ -14,17 +14,16 @@ interface FailedWrite {
 
 /**
  * Returns the problem for a write that was not applied, or whose outcome is unknown. Names of hosts and clients appear
- * only if the sender `mayReadRules`. With `state`, the message of a failed condition can be more exact.
+ * only if the sender `mayReadRules`.
  */
 export function problemOf(
   outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
   plan: FailedWrite,
   mayReadRules: boolean,
-  state?: Pick<StateSource, 'read'>,
 ): Problem {
   switch (outcome.type) {
     case 'preconditionFailed':
-      return describeFailed(plan, outcome, state);
+      return describeFailed(plan, outcome);
     case 'keyReused':
       return {
         reason: 'keyReused',
@@ -88,29 +87,12 @@ function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrite
 function describeFailed(
   { preconditions = [], listedAs }: FailedWrite,
   { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
-  state: Pick<StateSource, 'read'> | undefined,
 ): Problem {
   const condition = preconditions[index];
   assert(condition !== undefined, 'the failed precondition is one of the plan');
-  const message =
-    state?.read((view) => describeUnlisted(condition, version, view)) ?? describeFailure(condition, version);
+  const message = describeFailure(condition, version);
   const problem: Problem = { reason: 'preconditionFailed', message };
   return listedAs === undefined ? problem : atItem(listedAs, index, problem);
-}
-
-/** Describes a condition on a branch that had to fail, because a later write to any branch was too large for the history. */
-function describeUnlisted(condition: Precondition, now: Version, view: StateView): string | null {
-  const { tree, path } = condition;
-  if (condition.type !== 'unchangedSince') return null;
-  let name: string | null = null;
-  if (tree === 'hostData' || tree === 'profileData') name = dataPathOfCondition(condition);
-  else if (tree === 'data' || tree === 'mapping') {
-    const isBranch = view.leavesPage(tree, path, { after: null, limit: 1 }).some(([leaf]) => leaf !== path);
-    if (isBranch) name = nameOfChanged({ kind: tree, name: path });
-  }
-  const unlisted = name === null ? null : view.firstUnlistedAfter(condition.version);
-  if (unlisted === null || unlisted > now) return null;
-  return `it is unknown whether ${name} has changed after version ${condition.version}, because version ${unlisted} changed too many values for the history to list them; read it again before you retry`;
 }
 
 /** Describes a condition that did not hold at the version `now`. */

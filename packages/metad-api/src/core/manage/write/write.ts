@@ -191,7 +191,7 @@ async function replicate(
   if (outcome.type === 'keyReused' && plan.requestKey)
     outcome = { type: 'applied', version: outcome.version, repeated: true };
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
-  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules, parts.feed);
+  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
   const { version, repeated, isFinal, isUnchanged } = outcome;
   if (plan.document !== undefined)
     return documentAnswer(plan.document, form, {
@@ -201,7 +201,8 @@ async function replicate(
   // A write that changed nothing returns the version of an earlier write, whose changes must not be reviewed as part of
   // this write. A repeated request returns an earlier version too, but must get the warnings of its first attempt.
   const mayChangeAccess =
-    isAdministrative(command.operations) && (repeated ? !plan.requestKey : version > versionBefore && !isUnchanged);
+    isAdministrative(command.operations) &&
+    (repeated ? !plan.requestKey : version > versionBefore && !isUnchanged);
   const warnings = await review(
     mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
   );

@@ -131,7 +131,10 @@ export class AccessChange {
       ...(isNewAddress && { withoutHost: this.entitlementAt(addressMachine(client), client, 'before') }),
       wasUnbound: isByHost && !record?.addresses.includes(client),
       isByVersion: [...grants, ...files, hostRow].some((row) => row?.isByVersion),
-      last: after === now && !clients.has(client) ? 0 : ownRows.reduce((max, row) => Math.max(max, row?.last ?? 0), 0),
+      last:
+        after === now && !clients.has(client)
+          ? 0
+          : ownRows.reduce((max, row) => Math.max(max, row?.last ?? 0), 0),
       overwrites: { grant: findOverwrite(grants), files: findOverwrite(files) },
     };
   }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
-import { JSON_TYPE, TestNode } from '../../../support/test-node.ts';
+import { JSON_TYPE } from '../../../support/test-node.ts';
 
 test('an undo names the rules that it would overwrite', async () => {
   const node = new ObservedNode();
@@ -11,19 +11,15 @@ test('an undo names the rules that it would overwrite', async () => {
   );
 });
 
-test('a condition on a branch that fails because of a large write to another branch gives that cause', async () => {
-  const node = new TestNode();
+test('a condition on a branch holds after a large write to another branch', async () => {
+  const node = new ObservedNode();
   const version = await node.write('PUT', '/v1/data', { app: { a: '1', b: '2' } });
   const large = await node.write('PUT', `/v1/data/${'x'.repeat(1000)}`, Array(1100).fill(1));
-  const put = async (path: string, since: number) => {
+  const put = async (path: string, since: number, body: unknown = '3') => {
     const headers = { ...JSON_TYPE, 'if-match': `"${since}.json"` };
-    return (await (await node.manage('PUT', `/v1/data${path}`, '3', { headers })).json()) as object;
+    return (await (await node.manage('PUT', `/v1/data${path}`, body, { headers })).json()) as object;
   };
-  expect(await put('/app', version)).toMatchObject({
-    code: 412,
-    message: `it is unknown whether /app has changed after version ${version}, because version ${large} changed too many values for the history to list them; read it again before you retry`,
-  });
-  // A single value does not depend on the history, and the other failures keep their cause.
+  expect(await put('/app', version, { b: '3' })).toMatchObject({ code: 200 });
   expect(await put('/app/a', version)).toMatchObject({ code: 200 });
   const changed = { code: 412, message: expect.stringContaining('does not exist, has changed after') };
   for (const [path, since] of [

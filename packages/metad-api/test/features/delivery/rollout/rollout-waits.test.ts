@@ -46,7 +46,10 @@ test('a write that is repeated without effect still waits for the readers of its
   expect((await node.rollout(version, 'applied=true')).complete).toBe(true);
   expect(await delivery(version, 'applied=true')).toMatchObject({ complete: false, hosts: [{ host: 'a' }] });
   await agent.react();
-  expect(await delivery(version, 'applied=true')).toMatchObject({ complete: true, counts: { applied: 1, idle: 1 } });
+  expect(await delivery(version, 'applied=true')).toMatchObject({
+    complete: true,
+    counts: { applied: 1, idle: 1 },
+  });
 });
 
 test('a guest that waits with an older claim has applied every version at which its response was the same', async () => {
@@ -55,7 +58,10 @@ test('a guest that waits with an older claim has applied every version at which 
   expect((await delivery(await elsewhere(), 'applied=true')).counts).toMatchObject({ applied: 1 });
   await change('bad');
   await agent.react();
-  expect(await delivery(await elsewhere(), 'applied=true')).toMatchObject({ counts: { failed: 1 }, failingBefore: 1 });
+  expect(await delivery(await elsewhere(), 'applied=true')).toMatchObject({
+    counts: { failed: 1 },
+    failingBefore: 1,
+  });
 });
 
 test('needs no history, and a later value counts', async () => {
@@ -78,7 +84,10 @@ test('after a restart, a reader is unknown until it was sent all of the path', a
   const version = await change();
   await node.read(A, '/self');
   await node.read(B, '/self/role/password');
-  expect(await delivery(version)).toMatchObject({ counts: { delivered: 1 }, hosts: [{ host: 'b', state: 'unknown' }] });
+  expect(await delivery(version)).toMatchObject({
+    counts: { delivered: 1 },
+    hosts: [{ host: 'b', state: 'unknown' }],
+  });
 });
 
 test('hundreds of requests wait at once, and all end when the reader has applied the version', async () => {

@@ -375,16 +375,19 @@ test.for([
   ['a later layer', 'PUT', '/v1/data/nodes/a/port', '1'],
   ['another mapping', 'PATCH', '/v1/hosts/a', { mapping: { role: '/roles/db' } }],
   ['a rule', 'PATCH', '/v1/hosts/a', { rules: [{ path: '/nodes', mode: 1 }] }],
-] as const)('if %s hides a value, a host is behind until it has read again', async ([, method, target, body]) => {
-  const { node, change } = await shop();
-  await node.write('PATCH', '/v1/hosts/a', { mapping: { role: ['/roles/web', '/nodes/a'] } });
-  await node.read(A, '/self');
-  const version = await change();
-  await node.write(method, target, body);
-  expect((await node.states(version)).a).toBe('behind');
-  await node.read(A, '/self');
-  expect(await node.rollout(version)).toMatchObject({ complete: true, supersededBy: null });
-});
+] as const)(
+  'if %s hides a value, a host is behind until it has read again',
+  async ([, method, target, body]) => {
+    const { node, change } = await shop();
+    await node.write('PATCH', '/v1/hosts/a', { mapping: { role: ['/roles/web', '/nodes/a'] } });
+    await node.read(A, '/self');
+    const version = await change();
+    await node.write(method, target, body);
+    expect((await node.states(version)).a).toBe('behind');
+    await node.read(A, '/self');
+    expect(await node.rollout(version)).toMatchObject({ complete: true, supersededBy: null });
+  },
+);
 
 test('a response with a version that is newer than the look proves nothing', async () => {
   const { node, change } = await shop();
