@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -19,6 +20,22 @@ func parseWith(t *testing.T, file string, args ...string) Settings {
 		t.Fatal(err)
 	}
 	return settings
+}
+
+func TestAMisspelledSettingIsRefused(t *testing.T) {
+	for text, meant := range map[string]string{
+		"prefx='/self'": "prefix", "node=['a']": "nodes", "sync_only=true": "sync-only", "dry-run=true": "noop",
+		"client-ca-keys='a'": "client_cakeys", "[confd]\nconfdir='/a'": "confdir",
+	} {
+		name := filepath.Join(t.TempDir(), "confd.toml")
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Parse([]string{"-config-file", name}); err == nil || !strings.Contains(err.Error(), "write it as "+meant) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+	parseWith(t, "log_level='debug'\nlog-file='/a'")
 }
 
 func TestDefaults(t *testing.T) {

@@ -12,17 +12,24 @@ import (
 // `dest` is not listed, because a resource without it is invalid anyway.
 var optionalSettings = []string{"src", "prefix", "keys", "mode", "uid", "gid", "check_cmd", "reload_cmd", "reload_timeout", "reload_retry"}
 
+// The settings of confd.toml that decide which files get which data, and when.
+var decisiveSettings = []string{
+	"nodes", "scheme", "client_cakeys", "client_cert", "client_key", "confdir", "prefix", "watch", "interval", "onetime", "noop",
+	"sync-only", "state-dir", "command-timeout",
+}
+
 // plainSpelling removes separators, and replaces the words that other tools use for the same settings.
 var plainSpelling = strings.NewReplacer("_", "", "-", "", "command", "cmd", "source", "src",
-	"permissions", "mode", "perms", "mode", "chmod", "mode", "file", "")
+	"permissions", "mode", "perms", "mode", "chmod", "mode", "file", "", "dryrun", "noop", "dry-run", "noop", "dry_run", "noop")
 
-// findMisspelling describes the first unknown key that resembles a setting. Other keys may belong to a fork of confd.
-func findMisspelling(unknown []string) string {
+// findMisspelling describes the first unknown key that resembles one of the settings, which belong in `place`. Other keys
+// may belong to a fork of confd.
+func findMisspelling(unknown, settings []string, place string) string {
 	for _, key := range unknown {
-		name := plainSpelling.Replace(strings.ToLower(strings.TrimPrefix(key, "template.")))
-		for _, setting := range optionalSettings {
+		name := plainSpelling.Replace(strings.ToLower(key[strings.LastIndex(key, ".")+1:]))
+		for _, setting := range settings {
 			if isWithinOneTypo(name, plainSpelling.Replace(setting)) {
-				return fmt.Sprintf("unknown setting %s; write it as %s in the table [template], or remove it", key, setting)
+				return fmt.Sprintf("unknown setting %s; write it as %s %s, or remove it", key, setting, place)
 			}
 		}
 	}

@@ -70,7 +70,7 @@ func loadResource(name string, settings Settings) (Resource, error) {
 	if err != nil {
 		return Resource{}, fmt.Errorf("%s: %w", name, err)
 	}
-	resource.Name, resource.Ignored, resource.Mistake = name, ignored, findMisspelling(ignored)
+	resource.Name, resource.Ignored, resource.Mistake = name, ignored, findMisspelling(ignored, optionalSettings, "in the table [template]")
 	return resource, nil
 }
 

@@ -44,7 +44,7 @@ type Settings struct {
 	RetryFor       time.Duration `toml:"retry-for"`
 
 	PrintVersion bool `toml:"-"`
-	// Unknown settings in confd.toml. Like confd, the agent ignores them.
+	// Unknown settings in confd.toml that resemble no real one. Like confd, the agent ignores them.
 	Ignored []string `toml:"-"`
 }
 
@@ -81,6 +81,9 @@ func (s *Settings) readFile(name string) error {
 		if slices.Contains(unsupportedSettings, key) {
 			problems = append(problems, fmt.Errorf("%s: the agent does not support the setting %s; remove it", name, key))
 		}
+	}
+	if mistake := findMisspelling(unknown, decisiveSettings, "outside any table"); mistake != "" {
+		problems = append(problems, fmt.Errorf("%s: %s", name, mistake))
 	}
 	s.Ignored = unknown
 	return errors.Join(problems...)
