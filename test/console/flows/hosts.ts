@@ -211,6 +211,8 @@ export function hostFlows(stage: Stage): void {
       'Somebody else has changed the addresses meanwhile. After their change and yours, the host has 10.0.0.22, 10.0.0.23.',
       'Somebody else has changed the key cluster meanwhile. Your change replaces theirs.',
     ]);
+    expect(await tab.dialog.getByRole('button', { name: 'Save' }).isDisabled()).toBe(true);
+    await tab.field("Replace the other person's change").check();
     await tab.submit('Save');
     const state = await client.hosts.get('db-1');
     expect(state.found && [state.value.addresses, state.value.mapping]).toEqual([

@@ -21,6 +21,7 @@ export function networkFlows(stage: Stage): void {
     await client.networks.put('plum', { maxLag: 30, proxies: ['10.50.9.2'] });
     await tab.button('Review changes').click();
     await tab.sees('Somebody else has changed the same settings');
+    await tab.field("Replace the other person's change").check();
     await tab.submit('Save');
     await tab.shows(tab.rows('Networks').filter({ hasText: 'plum' }), [
       'plum 1 host 0 10.50.9.1 default on off 30 s wait EditRemove',
@@ -91,6 +92,7 @@ export function networkFlows(stage: Stage): void {
     await client.ranges.put('10.51.0.0/24', { mapping: { site: '/roles/db' } });
     await tab.button('Review changes').click();
     await tab.sees('Somebody else has changed the key site');
+    await tab.field("Replace the other person's change").check();
     await tab.submit('Save');
     expect(await self()).toMatchObject({ value: '16' });
     await tab.button('Remove 10.51.0.0/24').click();

@@ -125,5 +125,13 @@ export function profileFlows(stage: Stage): void {
     await tab.page.getByLabel(/^Merge:/).check();
     await save('Save');
     expect(await client.profiles.get('shared')).toMatchObject({ value: { tenant: 'acme', merge: true } });
+    await tab.button('Edit profile').click();
+    await tab.field('Tenant').fill('mine');
+    await client.profiles.put('shared', { tenant: 'theirs', takeData: true });
+    await tab.button('Review changes').click();
+    await tab.sees('Somebody else has changed the tenant');
+    await tab.field("Replace the other person's change").check();
+    await tab.submit('Save');
+    expect(await client.profiles.get('shared')).toMatchObject({ value: { tenant: 'mine' } });
   });
 }

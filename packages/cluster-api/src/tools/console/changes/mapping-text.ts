@@ -51,8 +51,8 @@ export function changedKeys(
   return { keys: [...removed, ...added.map(parseKey).filter((key) => key !== null)], fault: null };
 }
 
-/** Warns of each key that a colleague has changed in another way since the user began. */
-export function overrideWarnings(
+/** Describes each key that a colleague has changed in another way since the user began. */
+export function conflictsOfKeys(
   keys: readonly MappingKeyEdit[],
   { base, present }: Readonly<Record<'base' | 'present', Grant['mapping']>>,
 ): string[] {

@@ -10,6 +10,7 @@ import { useState } from 'preact/hooks';
 import { type BatchPlan, unplannedDifferences } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
+import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
@@ -26,7 +27,10 @@ interface SinglePlan extends Omit<BatchPlan, 'batch'> {
 }
 
 /** A write that is ready to be sent, with the differences that it will make. */
-export type Plan = BatchPlan | SinglePlan;
+export type Plan = (BatchPlan | SinglePlan) & {
+  /** Describes each change by a colleague that the write would replace. The user must agree to that. */
+  readonly conflicts?: readonly string[];
+};
 
 /** What a plan needs to read the present state. */
 export interface PlanContext {
@@ -66,6 +70,9 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
   const key = `${round} ${choices}`;
   const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
   const write = useWrite(key);
+  // The consent is for one plan only.
+  const [agreedKey, setAgreedKey] = useState('');
+  const replacesTheirs = Boolean(planned.value?.conflicts.length);
   const send = async () => {
     const result = planned.value && (await write.send(words[1], planned.value.send));
     if (result) onDone(result);
@@ -83,7 +90,7 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
     <button
       type="button"
       class={isRemoval ? 'danger' : 'primary'}
-      disabled={write.isBusy || !planned.value?.differences.length}
+      disabled={write.isBusy || !planned.value?.differences.length || (replacesTheirs && agreedKey !== key)}
       onClick={() => void send()}
     >
       {words[0]}
@@ -97,19 +104,26 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
       choices={
         <>
           {children}
+          {replacesTheirs && (
+            <Check
+              label="Replace the other person's change"
+              checked={agreedKey === key}
+              onChange={(checked) => setAgreedKey(checked ? key : '')}
+            />
+          )}
           <Failure error={write.error} />
         </>
       }
     >
       <Loaded read={contact === 'alone' ? { ...planned, error: NO_QUORUM } : planned}>
-        {({ differences, warnings, preview }) => (
+        {({ differences, conflicts, warnings, preview }) => (
           <>
             {differences.length === 0 ? (
               <p>Nothing changes.</p>
             ) : (
               <WriteImpact preview={preview} differences={differences} />
             )}
-            <Warnings of={warnings} />
+            <Warnings of={[...warnings, ...conflicts]} />
             <Effects of={preview} />
             <Differences of={differences} first={20} />
           </>
@@ -136,6 +150,7 @@ async function previewPlan(planOf: Props['plan'], context: PlanContext) {
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
       ...(preview.truncated ? ['This write has more changes than the preview lists.'] : []),
     ],
+    conflicts: plan.conflicts ?? [],
     preview,
     send: 'batch' in plan ? (options: WriteOptions) => client.batch(plan.batch, options) : plan.send,
   };

@@ -4,9 +4,8 @@ import { bootFileSubject } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import { readStoredFiles } from '../../shared/hosts/stored-files.ts';
-import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
-import type { PlanContext } from '../changes/review.tsx';
+import type { Plan, PlanContext } from '../changes/review.tsx';
 import { textIn } from '../parts/boot-text.ts';
 import { readExisting } from './host-plans.ts';
 import { readExistingProfile } from './profile-plans.ts';
@@ -26,11 +25,12 @@ export function firstUserData(host: string, text: string): BootChange {
 }
 
 /** Plans the change of one boot file, such as `user-data`. `owner` is a host's name or a profile's path. */
-export async function planFile(owner: string, edit: FileEdit, context: PlanContext): Promise<BatchPlan> {
+export async function planFile(owner: string, edit: FileEdit, context: PlanContext): Promise<Plan> {
   const name = profileNameOf(owner);
   if (name !== null) {
     const present = await readExistingProfile(name, context);
-    return planProfile(present, { boot: await changeFile(owner, present.before.files, edit, context) });
+    const boot = await changeFile(owner, present.before.files, edit, context);
+    return { ...planProfile(present, { boot }), conflicts: boot.conflicts };
   }
   const before = await readExisting(owner, context);
   const boot = await changeFile(owner, before.record?.files ?? [], edit, context);
@@ -43,7 +43,7 @@ export async function planFile(owner: string, edit: FileEdit, context: PlanConte
   const adds = edit.file === 'meta-data' || (before.record?.merge && JOINED_FILES.includes(edit.file));
   if (replaced !== undefined && !adds)
     boot.warnings.push(`The host no longer gets the ${edit.file} of the profile ${replaced}.`);
-  return planChange({ before, addressGrants: before.addressGrants, boot });
+  return { ...planChange({ before, addressGrants: before.addressGrants, boot }), conflicts: boot.conflicts };
 }
 
 /**
@@ -71,13 +71,16 @@ async function changeFile(
     one === file ? [] : [[one, { base64: base64Of(content) }]],
   );
   const warnings: string[] = [];
-  if (text !== null && from !== base)
-    warnings.push(
-      `Somebody else has changed this file meanwhile. ${merged?.overwritesTheirLines === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
-    );
+  const conflicts: string[] = [];
+  const changed = 'Somebody else has changed this file meanwhile.';
+  if (from !== base && merged?.overwritesTheirLines === false)
+    warnings.push(`${changed} Both changes are merged.`);
+  else if (text !== null && from !== base && from !== to)
+    conflicts.push(`${changed} Your change replaces some or all of theirs.`);
   return {
     differences: from === to ? [] : [{ ...bootFileSubject(owner, file), from, to }],
     warnings,
+    conflicts,
     cloudInit: Object.fromEntries([...otherFiles, ...(to === null ? [] : [[file, to]])]),
     operations: [],
   };

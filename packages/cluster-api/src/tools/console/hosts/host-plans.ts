@@ -24,16 +24,16 @@ import {
 import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { deletionOf } from '../../shared/values.ts';
-import { overrideWarnings } from '../changes/mapping-text.ts';
+import { conflictsOfKeys } from '../changes/mapping-text.ts';
 import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
-import type { PlanContext } from '../changes/review.tsx';
+import type { Plan, PlanContext } from '../changes/review.tsx';
 import { copyGrant } from './copy-grant.ts';
 
 // Turns the host forms into batches for `Review`. A host is the record of a VM, and each of its addresses has a grant:
 // a mapping with its access rules. This file reads the present state and applies the user's changes to it. The batch
 // itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as metadctl.
 //
-// Two states of a host matter. `whenOpened` is the host as the form first showed it, and serves only for warnings.
+// Two states of a host matter. `whenOpened` is the host as the form first showed it, and serves only to find conflicts.
 // `before` is the host as it is read for the plan, which may include a colleague's later changes.
 
 /** The addresses, the mapping and the profiles of a host when the user began to edit it. */
@@ -102,7 +102,7 @@ export async function readExisting(name: string, context: PlanContext): Promise<
  *
  * Then the user's changes of the mapping and the rules are applied to every grant.
  */
-export async function planHost(change: HostEdit, context: PlanContext): Promise<BatchPlan> {
+export async function planHost(change: HostEdit, context: PlanContext): Promise<BatchPlan & Plan> {
   const { name, mappingEdits, boot = null, newHost, profiles } = change;
   const isNew = change.whenOpened === null;
   const before = await (isNew ? readHost : readExisting)(name, context);
@@ -154,7 +154,6 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
     ...[...ranges]
       .filter((range) => range !== newHost?.range?.range || 'node' in newHost.range.mapping)
       .map((range) => `An address of this host no longer gets everything that the range ${range} provides.`),
-    ...conflictWarnings(change, before, addressGrants),
     ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(grantsDiffer(addressGrants) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
     ...(template && grantsDiffer(template.addressGrants)
@@ -165,7 +164,8 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   ];
   // The write also fails if the template has changed since it was copied.
   const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(template?.conditions ?? [])] };
-  return { ...plan, batch, warnings: [...warnings, ...(plan.warnings ?? [])] };
+  const conflicts = conflictsOf(change, before, addressGrants);
+  return { ...plan, batch, conflicts, warnings: [...warnings, ...(plan.warnings ?? [])] };
 }
 
 async function haveFiles(profiles: readonly string[], { client, signal }: PlanContext): Promise<boolean> {
@@ -192,16 +192,16 @@ export function initialGrantOf(
 }
 
 /**
- * Warns where a colleague's change makes the result differ from the form, which shows the host as it was when the edit
+ * Describes where a colleague's change makes the result differ from the form, which shows the host as it was when the edit
  * began.
  */
-function conflictWarnings(
+function conflictsOf(
   { whenOpened, added, removed, mappingEdits, profiles }: HostEdit,
   { record }: Host,
   after: readonly AddressGrant[],
 ): string[] {
   if (whenOpened === null || record === null) return [];
-  const warnings = overrideWarnings(mappingEdits, {
+  const warnings = conflictsOfKeys(mappingEdits, {
     base: whenOpened.mapping,
     present: grantOf(record).mapping,
   });

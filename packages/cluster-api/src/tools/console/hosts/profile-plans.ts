@@ -1,6 +1,6 @@
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
-import type { PlanContext } from '../changes/review.tsx';
+import type { Plan, PlanContext } from '../changes/review.tsx';
 import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 
 /** The unsaved form of a profile. */
@@ -10,6 +10,8 @@ export interface ProfileDraft {
   /** Absent until the user changes it, like `merge`, so that a colleague's change stays. */
   readonly tenant?: string | undefined;
   readonly merge?: boolean | undefined;
+  /** The tenant that the form showed when the user began to change it. */
+  readonly shownTenant?: string | undefined;
 }
 
 /** The field of both host forms for the list of profiles. */
@@ -29,14 +31,16 @@ export async function readExistingProfile(name: string, { client, signal }: Plan
 
 /** Plans to add a profile, or to change its settings. */
 export async function planDraft(
-  { isNew, name, tenant, merge }: ProfileDraft,
+  { isNew, name, tenant, merge, shownTenant }: ProfileDraft,
   context: PlanContext,
-): Promise<BatchPlan> {
+): Promise<Plan> {
   if (!isNew) {
     const present = await readExistingProfile(name, context);
     // The user has opened this very profile, and confirms its new tenant in the review.
     const changesTenant = (present.before.tenant ?? tenant) !== tenant;
-    return planProfile(present, { tenant, merge, ...(changesTenant && { takeData: true }) });
+    const plan = planProfile(present, { tenant, merge, ...(changesTenant && { takeData: true }) });
+    if (tenant === undefined || [shownTenant, tenant].includes(present.before.tenant ?? '')) return plan;
+    return { ...plan, conflicts: ['Somebody else has changed the tenant meanwhile. Yours replaces theirs.'] };
   }
   const { found, version } = await context.client.profiles.get(name, { signal: context.signal });
   if (found) throw new Error('A profile with this name exists. Choose another name');

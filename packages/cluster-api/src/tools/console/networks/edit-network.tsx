@@ -69,7 +69,7 @@ export async function planNetwork(
   const onlyIf = state.found ? { version: state.version } : 'absent';
   return {
     differences: networkDifferences(name, state.found ? present : null, after),
-    warnings:
+    conflicts:
       draft && overridesColleague(draft, network)
         ? ['Somebody else has changed the same settings meanwhile. Yours replace theirs.']
         : [],

@@ -4,7 +4,7 @@ import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
-import { changedKeys, MAPPING_HINT, mappingText, overrideWarnings } from '../changes/mapping-text.ts';
+import { changedKeys, conflictsOfKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
 import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
 import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
 import { Field } from '../parts/fields.tsx';
@@ -43,8 +43,8 @@ export async function planRangeChange(
     { range, grant, version: state.version },
     keys && editGrant(grant ?? NO_GRANT, { path: keys }),
   );
-  const overridden = base && grant ? overrideWarnings(keys ?? [], { base, present: grant.mapping }) : [];
-  return { ...plan, warnings: [...overridden, ...(await newNetworkWarnings([range], context))] };
+  const conflicts = base && grant ? conflictsOfKeys(keys ?? [], { base, present: grant.mapping }) : [];
+  return { ...plan, conflicts, warnings: await newNetworkWarnings([range], context) };
 }
 
 /**

@@ -31,7 +31,7 @@ export function ProfileEditor({
     <Review
       title={`${isNew ? 'Add' : 'Change'} ${name}?`}
       words={isNew ? ['Add the profile', 'Added the profile'] : ['Save', 'Saved the profile']}
-      plan={(context) => planDraft({ isNew, name, tenant, merge }, context)}
+      plan={(context) => planDraft({ ...draft, name, tenant }, context)}
       onDone={() => {
         onChange(null);
         navigate(LINKS.profile(name));
@@ -60,10 +60,10 @@ export function ProfileEditor({
       )}
       <Field
         label="Tenant"
-        hint="Optional. The tenant owns the profile's data and boot files. You get a warning if you give this profile to a host of another tenant."
+        hint="Optional. The tenant owns the profile's data and boot files. A host of another tenant can't get this profile."
         limit={MAX_NAME_CHARACTERS}
         value={draft.tenant ?? presentTenant}
-        onInput={(text) => onChange({ ...draft, tenant: text })}
+        onInput={(text) => onChange({ shownTenant: presentTenant, ...draft, tenant: text })}
       />
       {scopes.admin === true && (
         <Check
