@@ -30,7 +30,7 @@ async function addTenant(tenant: string, bridge: string, vlan: string, userDataF
     add: [{ network: tenant, bridge, vlan: Number(vlan) }],
   });
   for (const { name, reason } of assigned.skipped) console.error(`skipped ${name}: ${reason}`);
-  if (assigned.gateways.length === 0) return fail(`no gateway manages the bridge ${bridge}`);
+  if (assigned.gateways.length === 0) return fail('the cluster has no gateways');
   const { refused } = await manage.gateways.waitUntilApplied(assigned);
   for (const { name, reason } of refused) fail(`${name}: ${reason}`);
   console.log(`${tenant} is assigned to ${assigned.gateways.join(', ')}`);

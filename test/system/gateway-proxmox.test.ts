@@ -190,7 +190,7 @@ test("a VM that starts while the gateway is stopped does not reach the LAN, also
 });
 
 test('an assigned bridge is guarded, served, and handed to the next tenant without its old VM', async () => {
-  const assign = (...args: string[]) => metadctl('gateway', 'assign', 'pve', '--wait', ...args);
+  const assign = (...args: string[]) => metadctl('gateway', 'assign', 'pve', '--yes', '--wait', ...args);
   for (const name of ['red', 'blue']) {
     await metadctl('host', 'add', name, `${MAC_3}@${name}`);
     await metadctl('put', `/nodes/${name}/name`, name);

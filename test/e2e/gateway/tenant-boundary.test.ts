@@ -260,7 +260,7 @@ class Operator {
   }
 
   async #assign(flags: string): Promise<string> {
-    const output = await this.#ctl(`gateway assign ${flags}`);
+    const output = await this.#ctl(`gateway assign ${flags} --yes`);
     this.log.push(`gateway assign ${flags}`, output);
     expect(output).toMatch(/is stored|is not free/);
     for (const { name } of await this.checks.run()) expect.soft(output).toContain(name);

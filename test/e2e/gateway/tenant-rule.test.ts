@@ -22,7 +22,7 @@ async function addNetwork(name: string, tenant: string, vlan: number): Promise<v
   await platform.ctl(
     `network set ${name} --tenant ${tenant}${name.startsWith('static') ? '' : ` --enroll ${tenant}`}`,
   );
-  await platform.ctl(`gateway assign --all --network ${name}=br:${vlan} --force --wait`);
+  await platform.ctl(`gateway assign --all --network ${name}=br:${vlan} --force --yes --wait`);
 }
 
 class Vm {
@@ -120,7 +120,7 @@ describe('a VM keeps its tenant and its host', {
     const registered = await new Vm(11, [macOf(11), macOf(12)]).start([10, 11]);
     const withoutHost = await new Vm(13, [macOf(13), macOf(14)]).start([10, 11]);
     expect(await registered.tenant()).toBe('red');
-    await platform.ctl('gateway assign --all --withdraw static1 --force --wait');
+    await platform.ctl('gateway assign --all --withdraw static1 --force --yes --wait');
     await addNetwork('blue1', 'blue', 11);
     expect([await registered.tenant(1), await withoutHost.tenant(1)]).toEqual([null, null]);
     await eventually(health).toMatch(/"vm11" is not enrolled: .*host11, which belongs to another tenant/);
@@ -187,7 +187,7 @@ describe('a VM keeps its tenant and its host', {
       await platform.ctl(`network set ${tenant}5 --tenant ${tenant} --enroll ${tenant}`);
     await platform.ctl('gateway assign hv1 --network red5=br:50 --wait');
     const older = await new Vm(52).start([50], 'hv2');
-    await platform.ctl('gateway assign hv1 --network blue5=br:50 --force --wait');
+    await platform.ctl('gateway assign hv1 --network blue5=br:50 --force --yes --wait');
     const vm = await new Vm(51).start([50]);
     const instanceId = await vm.instanceId();
     const revisionOn = async (name: GatewayName) =>
@@ -195,7 +195,7 @@ describe('a VM keeps its tenant and its host', {
     await eventually(() => revisionOn('hv2')).toBe(await revisionOn('hv1'));
     await vm.stop();
     await vm.start([50], 'hv2');
-    const output = await ctl('gateway assign hv2 --network blue5=br:50 --force --wait');
+    const output = await ctl('gateway assign hv2 --network blue5=br:50 --force --yes --wait');
     expect(output).toContain(`without metadata: "${older.name}" on hv2`);
     expect(output).not.toContain(vm.name);
     expect([await vm.tenant(), await vm.instanceId()]).toEqual(['blue', instanceId]);

@@ -74,7 +74,7 @@ test('gateway add opts in, and assign waits for the gateways that have', async (
   expect(await waiting).toEqual(ended(0, /skipped plain: .*created the network red.*applied by 1 gateway/s));
   expect(await ctl('gateway assign hv1 plain --network red=br1:20')).toEqual(ended(4, /plain did not get/));
   expect(await ctl('gateway assign plain --network red=br1:20')).toEqual(
-    ended(4, /skipped plain: .*all selected gateways were skipped/s),
+    ended(1, /all selected gateways were skipped: plain .*managed_bridges/),
   );
   expect((await ctl('host add a 52:54:00:00:00:13@red')).output).not.toContain('no gateway serves');
 });
@@ -96,7 +96,7 @@ test('a new hypervisor gets the networks of another, and holds up a handover unt
   expect(await ctl('gateway assign hv1 --network blue=br1:20')).toEqual(
     ended(1, /not confirmed by hv2; wait .* before a restore/),
   );
-  expect((await ctl('gateway assign hv1 --network blue=br1:20 --force')).code).toBe(0);
+  expect((await ctl('gateway assign hv1 --network blue=br1:20 --force --yes')).code).toBe(0);
   expect(await ctl(`gateway add hv2 --network lan --out ${files}/next`)).toEqual(
     ended(0, /previous key has --managed-bridges/),
   );
@@ -110,7 +110,7 @@ test('a file and an assignment give no VLAN to two networks', async () => {
   expect(await ctl(green)).toEqual(
     ended(1, /the configuration file of the gateway own has the network old there/),
   );
-  for (const line of [`${green} --force`, green]) expect((await ctl(line)).code).toBe(0);
+  for (const line of [`${green} --force --yes`, green]) expect((await ctl(line)).code).toBe(0);
   expect((await add('b', '--network old=br1v30 --network dmz=br2 --managed_bridges br2')).code).toBe(0);
   await ctl('gateway assign hv1 --withdraw green');
 });
@@ -159,6 +159,7 @@ test('a terminal is asked before running VMs lose their metadata', skipFor(missi
   );
   expect(await onTerminal('gateway remove hv1', 'n')).toMatch(/1 NIC of running VMs.*nothing was changed/s);
   expect(await ctl(`${withdraw} --dry-run`)).toEqual(ended(0, /"vm" on hv1.*dry run/s));
+  expect(await ctl(withdraw)).toEqual(ended(2, /"vm" on hv1.*pass --yes/s));
   expect((await fetchAssignment()).networks).toHaveLength(1);
   expect(await onTerminal(withdraw, 'y')).toMatch(/y\/N.*is stored/s);
   expect(await onTerminal('gateway assign hv1 --network blue=br1:20', 'n')).toContain('is stored');

@@ -2,7 +2,7 @@ import type { AssignmentChange, AssignmentResult } from '@metad/metad-api/client
 import { listNames } from '../../shared/gateway-checks.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
-import { confirm, hasTerminal } from '../framework/confirm.ts';
+import { confirm } from '../framework/confirm.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { createNetworks, describeCreated } from './add-gateway.ts';
 
@@ -12,12 +12,13 @@ export async function assignGateways(
   { waitMs, yes }: { readonly waitMs: number | null; readonly yes: boolean },
   session: ManageSession,
 ): Promise<void> {
-  const shown = hasTerminal() && !yes && !change.dryRun ? await confirmDisruption(change, session) : [];
+  const shown = !yes && !change.dryRun ? await confirmDisruption(change, session) : [];
   const result = await session.client.gateways.assign(change, { signal: session.signal });
   const { gateways, skipped, revision, warnings = [] } = result;
   for (const warning of warnings) if (!shown.includes(warning)) session.warn(printable(warning));
   for (const [reason, group] of Map.groupBy(skipped, (one) => one.reason))
     session.warn(`skipped ${listNames(group)}: ${printable(reason)}`);
+  // Only a node of 0.10.0 confirms a change that has skipped all gateways.
   if (gateways.length === 0)
     throw conflict(
       skipped.length > 0

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import type { AssignmentChange } from '../../../client/gateway-assignments.ts';
+import { storedKeyOf } from '../../../core/credentials/write-admission.ts';
 import { unavailable } from '../../../core/http/problem.ts';
 import { documentAnswer } from '../../../core/manage/base/common.ts';
 import { propose, REPLAYED } from '../../../core/manage/write/write.ts';
@@ -7,6 +8,7 @@ import { documentOf } from '../../../core/render/document.ts';
 import type { PortContext, Result } from '../../../core/routing/context.ts';
 import { revisionIn } from '../../records/assignments.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
+import { formatList } from '../status/gateway-problems.ts';
 import { planAssignment } from './assignment-plan.ts';
 
 /** No attempt begins later, so that a request is not applied long after its client has given up. */
@@ -48,6 +50,16 @@ export class AssignmentWriter {
       const plan = feed.read((view) => planAssignment(view, change, this.#parts));
       if (plan.type === 'problem') return plan.problem;
       const { settings, precondition, result } = plan.value;
+      // A gateway that has accepted an assignment is skipped when that request is retried.
+      const isRetry = () =>
+        feed.read((view) => view.request(storedKeyOf(view, c.get('identity'), idempotencyKey)));
+      if (result.gateways.length === 0 && result.skipped.length > 0 && !isRetry()) {
+        const causes = result.skipped.map(({ name, reason }) => `${name} (${reason})`);
+        return {
+          reason: 'conflict',
+          message: formatList('nothing was changed, because all selected gateways were skipped:', causes),
+        };
+      }
       if (change.dryRun) return documentAnswer(documentOf(result), c.get('form'), { version: feed.version });
       const write = {
         operations: [{ type: 'setSettings', settings }],

@@ -140,7 +140,7 @@ class World {
       const isTaken =
         model.lastNetwork[at] !== network &&
         [...model.held, ...model.unconfirmed].some((one) => one.at === at);
-      const isRefused = isTaken && !force && takers.length > 0;
+      const isRefused = takers.length === 0 ? gateways.length > 0 : isTaken && !force;
       expect(result).toMatchObject(isRefused ? { status: 409 } : { status: 200, gateways: takers });
       if (isRefused || takers.length === 0) continue;
       this.#withdraw((one) => one.at === at && (one.network !== network || takers.includes(one.name)));

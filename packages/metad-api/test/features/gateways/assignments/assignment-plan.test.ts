@@ -60,7 +60,9 @@ test("only * is special in a pattern, prefer needs none, and a file's own networ
     await cluster.join('odd', ['a.b+', 'tn-*']),
   ];
   for (const [bridge, gateways] of Object.entries({ axb: [], 'xtn-1': [], 'a.b+': ['odd'], 'tn-': ['odd'] }))
-    expect(await cluster.assign({ add: [{ ...RED, bridge }] })).toMatchObject({ gateways });
+    expect(await cluster.assign({ add: [{ ...RED, bridge }] })).toMatchObject(
+      gateways.length > 0 ? { gateways } : { status: 409 },
+    );
   expect(await cluster.reads(odd, 'red', 'a.b%2B%3A20')).toBe(true);
   expect(await cluster.reads(odd, 'red', '%')).toBe(false);
   const { warnings } = await cluster.assign({ prefer: ['https://[::1]:1'], remove: [{ network: 'red' }] });
@@ -121,7 +123,10 @@ test('a report that arrives before its assignment is read again, also where it w
 test('an acceptance names the cluster in the report, and does not outlive the next restore', async () => {
   const { cluster, hv } = await withRed();
   await cluster.restore(cluster.backup());
-  expect(await cluster.assign({ accept: true })).toMatchObject({ skipped: [{ name: 'hv' }] });
+  expect(await cluster.assign({ accept: true })).toMatchObject({
+    status: 409,
+    message: expect.stringMatching(/all selected gateways were skipped: hv .*nothing to accept/),
+  });
   hv.report = { assignment: { cluster: 'c', revision: 9, waiting: ['br:21 would go'] } };
   await cluster.pass(TICK_MS);
   expect((await cluster.show('hv')).assignment).toMatchObject({ state: 'waiting', applied: 0 });

@@ -114,8 +114,8 @@ test("a bridge with Proxmox's name for a VLAN is explained", async () => {
   const { message } = await cluster.assign({ add: [{ network: 'blue', bridge: 'tn-dev1' }] });
   expect(message).toContain('tn-dev1 is treated as tn-de:1');
   expect(message).not.toContain('force');
-  const { skipped } = await cluster.assign({ add: [{ network: 'red', bridge: 'brv30' }] });
-  expect(skipped[0]?.reason).toContain('specify it as br:30');
+  const skipped = await cluster.assign({ add: [{ network: 'red', bridge: 'brv30' }] });
+  expect([skipped.status, skipped.message]).toEqual([409, expect.stringContaining('specify it as br:30')]);
 });
 
 test("the request log explains another tenant's VM in a network without enrollment, so that no tool suggests host add", async () => {
