@@ -339,11 +339,14 @@ components:
                 type: string
             neutron_secret:
               type: boolean
+            serve_stale:
+              type: boolean
           required:
             - xff
             - trusted_proxies
             - neutron_secret
-          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set
+            - serve_stale
+          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set, and `serve_stale` whether the file `serve-stale` exists
         snapshots_to:
           type: array
           items:

@@ -88,6 +88,7 @@ test('an enrolled VM boots, and confd and the agent keep their files and recover
   const switchOff = cluster.serveStale(1);
   expect(await read()).toMatchObject({ text: 'first', headers: { 'x-metad-stale': 'true' } });
   expect(await boot()).toEqual(Array(4).fill('#!boot'));
+  expect((await cluster.manage(1, 'GET', '/v1/cluster/status')).text).toMatch(/"serve_stale": ?true/);
   switchOff();
   expect(await read()).toMatchObject({ status: 503, headers: { 'retry-after': '1' } });
 

@@ -89,7 +89,12 @@ export interface ClusterStatus {
   readonly timeouts_ms: { readonly election_timeout: number; readonly propose_timeout: number };
   /** The settings by which the node identifies guests. `neutron_secret` tells only whether it is set. */
   readonly guest_settings?:
-    | { readonly xff: boolean; readonly trusted_proxies: readonly string[]; readonly neutron_secret: boolean }
+    | {
+        readonly xff: boolean;
+        readonly trusted_proxies: readonly string[];
+        readonly neutron_secret: boolean;
+        readonly serve_stale: boolean;
+      }
     | undefined;
   /** On the leader: the members that are waiting for a snapshot. */
   readonly snapshots_to?: readonly number[];

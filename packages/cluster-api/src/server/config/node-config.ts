@@ -237,3 +237,6 @@ const MIN_STALE_AFTER_MS = 2000;
 export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
   return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
 }
+
+/** In the data directory. See `serveStaleSwitch`. */
+export const SERVE_STALE_FILE = 'serve-stale';

@@ -29,3 +29,11 @@ export function findGuestSettingFaults({ members, invited }: ClusterView): Fault
     };
   });
 }
+
+/** The file is easy to forget after an outage. */
+export function findServeStaleFaults({ members, invited }: ClusterView): Fault[] {
+  const nodes = [...members, ...invited].filter(({ status }) => status?.guest_settings?.serve_stale);
+  const fault = `the file serve-stale exists on ${listNodes(nodes)}, so during an outage the new owner of an address can get the previous owner's data`;
+  const remedy = 'delete the file from the data directory, unless your site never reuses addresses';
+  return nodes.length === 0 ? [] : [{ fault, remedy }];
+}

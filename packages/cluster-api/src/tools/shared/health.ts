@@ -12,7 +12,7 @@ import {
 } from './cluster-view.ts';
 import { findDataFault, findDissent, findRepairFaults, findUncomparedFault } from './comparisons.ts';
 import { findExpiryFaults } from './expiries.ts';
-import { findGuestSettingFaults } from './guest-settings.ts';
+import { findGuestSettingFaults, findServeStaleFaults } from './guest-settings.ts';
 import { findInvitedFaults, findRefusedFaults } from './invited-learner-checks.ts';
 import { findBackupFaults } from './last-backup.ts';
 import {
@@ -299,6 +299,7 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
     ...findPassedOver(view).map((fault) => warningOf('leader', fault)),
     ...findShortTimeouts(view).map((fault) => warningOf('timeouts', fault)),
     ...findGuestSettingFaults(view).map((fault) => warningOf('proxies', fault)),
+    ...findServeStaleFaults(view).map((fault) => warningOf('security', fault)),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
     ...findRepairFaults(view).map((fault) => warningOf('repair', fault)),

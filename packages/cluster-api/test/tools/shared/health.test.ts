@@ -449,8 +449,10 @@ test.for<[string, Situation, Said]>([
   [
     'a learner does not have the xff of the voters',
     {
-      all: { guest_settings: { xff: true, trusted_proxies: [], neutron_secret: false } },
-      reports: { 4: { guest_settings: { xff: false, trusted_proxies: [], neutron_secret: false } } },
+      all: { guest_settings: { xff: true, trusted_proxies: [], neutron_secret: false, serve_stale: false } },
+      reports: {
+        4: { guest_settings: { xff: false, trusted_proxies: [], neutron_secret: false, serve_stale: false } },
+      },
     },
     {
       'warning proxies':
@@ -460,15 +462,38 @@ test.for<[string, Situation, Said]>([
   [
     'one voter has a Neutron secret, the proxies differ only in their order, and one node does not tell',
     {
-      all: { guest_settings: { xff: true, trusted_proxies: ['::1', '10.0.0.2'], neutron_secret: false } },
+      all: {
+        guest_settings: {
+          xff: true,
+          trusted_proxies: ['::1', '10.0.0.2'],
+          neutron_secret: false,
+          serve_stale: false,
+        },
+      },
       reports: {
-        2: { guest_settings: { xff: true, trusted_proxies: ['10.0.0.2', '::1'], neutron_secret: true } },
+        2: {
+          guest_settings: {
+            xff: true,
+            trusted_proxies: ['10.0.0.2', '::1'],
+            neutron_secret: true,
+            serve_stale: false,
+          },
+        },
         3: { guest_settings: undefined },
       },
     },
     {
       'warning proxies': /: neutron_secret is not set on node 1, node 4; neutron_secret is set on node 2 =>/,
     },
+  ],
+  [
+    'a learner has the file serve-stale',
+    {
+      reports: {
+        4: { guest_settings: { xff: false, trusted_proxies: [], neutron_secret: false, serve_stale: true } },
+      },
+    },
+    { 'warning security': /^the file serve-stale exists on node 4, .* => delete the file/ },
   ],
   [
     'the state is full',

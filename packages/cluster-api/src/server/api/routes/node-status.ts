@@ -1,10 +1,12 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
 import { servingOf, storedCredentials, unconfirmedRestoreIn } from '@metad/metad-api/internal';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { findExposures } from '../../config/exposures.ts';
 import { manageAddressOf } from '../../config/manage-address.ts';
-import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
+import { type NodeConfig, SERVE_STALE_FILE, staleAfterMs } from '../../config/node-config.ts';
 import { linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
@@ -192,6 +194,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
       xff: config.xff,
       trusted_proxies: [...config.trustedProxies],
       neutron_secret: Boolean(config.neutronSecrets?.length),
+      serve_stale: existsSync(join(config.dataDir, SERVE_STALE_FILE)),
     },
     leader_priority: config.leaderPriority ?? 0,
     state_bytes: parts.store.state.bytes,

@@ -240,9 +240,14 @@ const TYPED = {
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
     .describe("The node's timeout settings, which must be long enough for the round trips between voters"),
   guest_settings: z
-    .object({ xff: z.boolean(), trusted_proxies: z.array(z.string()), neutron_secret: z.boolean() })
+    .object({
+      xff: z.boolean(),
+      trusted_proxies: z.array(z.string()),
+      neutron_secret: z.boolean(),
+      serve_stale: z.boolean(),
+    })
     .describe(
-      'The settings by which the node identifies guests. `neutron_secret` tells only whether it is set',
+      'The settings by which the node identifies guests. `neutron_secret` tells only whether it is set, and `serve_stale` whether the file `serve-stale` exists',
     ),
   snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
   write_obstacles: byId(z.enum(WRITE_OBSTACLES)).describe(

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { MetadDependencies } from '@metad/metad-api';
+import { SERVE_STALE_FILE } from '../../config/node-config.ts';
 import { LogLimit } from '../../process/log-limit.ts';
 import type { Logger } from '../../process/logger.ts';
 
@@ -12,7 +13,7 @@ export function serveStaleSwitch(
   dataDir: string,
   logger: Logger,
 ): Pick<MetadDependencies, 'servesStale' | 'onStaleRefusal'> {
-  const file = resolve(dataDir, 'serve-stale');
+  const file = resolve(dataDir, SERVE_STALE_FILE);
   const limit = new LogLimit(logger);
   if (existsSync(file)) logger.info(`${file} exists, so this node serves all guests even while it is stale`);
   return {
