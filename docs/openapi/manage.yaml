@@ -61,7 +61,7 @@ components:
           description: The suggested next step, as human-readable text
         remedy:
           type: string
-          description: "The suggested next step, as a code for programs: takeOver, takeData, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater. Later releases may add codes"
+          description: "The suggested next step, as a code for programs: takeOver, takeData, overwrite, expose, exposeTenant, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater. Later releases may add codes"
       required:
         - cause
       description: The structured parts of an error or warning. The wording of messages may change in any release
@@ -208,7 +208,7 @@ components:
           description: Replaces the profile's data at /profiles/NAME
         tenant:
           type: string
-          description: The profile's owner; empty for none. Giving the profile to a host of another tenant causes a warning
+          description: The profile's owner; empty for none. A host of another tenant gets the profile only in a batch with `expose`
         merge:
           type: boolean
           description: Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles, instead of replacing them. Needs the scope "admin"
@@ -3096,11 +3096,14 @@ components:
                 type: string
             neutron_secret:
               type: boolean
+            serve_stale:
+              type: boolean
           required:
             - xff
             - trusted_proxies
             - neutron_secret
-          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set
+            - serve_stale
+          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set, and `serve_stale` whether the file `serve-stale` exists
         snapshots_to:
           type: array
           items:
@@ -3977,11 +3980,14 @@ components:
                 type: string
             neutron_secret:
               type: boolean
+            serve_stale:
+              type: boolean
           required:
             - xff
             - trusted_proxies
             - neutron_secret
-          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set
+            - serve_stale
+          description: The settings by which the node identifies guests. `neutron_secret` tells only whether it is set, and `serve_stale` whether the file `serve-stale` exists
         snapshots_to:
           type: array
           items:
@@ -12173,7 +12179,10 @@ paths:
                   maxItems: 1000
                 literal:
                   type: boolean
-                  description: If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled
+                  description: If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled or overridden
+                expose:
+                  type: boolean
+                  description: If true, the batch may let a machine read a host or a profile of another tenant
               required:
                 - do
               additionalProperties: false
@@ -12329,7 +12338,10 @@ paths:
                   maxItems: 1000
                 literal:
                   type: boolean
-                  description: If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled
+                  description: If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled or overridden
+                expose:
+                  type: boolean
+                  description: If true, the batch may let a machine read a host or a profile of another tenant
               required:
                 - do
               additionalProperties: false

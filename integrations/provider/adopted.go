@@ -1,11 +1,12 @@
 package provider
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 )
 
-// adopted records the parts of a host or a profile that an import or a refresh has put into the state. If the configuration omits
+// adopted records the parts of a resource that an import or a refresh has put into the state. If the configuration omits
 // such a part, the provider leaves it unmanaged, and does not delete it. For example, an imported host keeps its boot files although
 // its configuration specifies none. An update clears the record, except for the parts that `after` keeps.
 type adopted struct {
@@ -13,10 +14,12 @@ type adopted struct {
 	// Files stays set across updates until the configuration specifies boot files, because the state keeps their checksums.
 	Files     bool     `json:"files,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
+	// Settings stands for the optional lists of a host, and the optional settings of a network.
+	Settings bool `json:"settings,omitempty"`
 }
 
 func adoptedByImport(state object) adopted {
-	a := adopted{Data: state["data"] != nil, Files: len(asObject(state[checksumsAttributeName])) > 0}
+	a := adopted{Settings: true, Data: state["data"] != nil, Files: len(asObject(state[checksumsAttributeName])) > 0}
 	a.updateAddresses(nil, state)
 	return a
 }
@@ -34,6 +37,14 @@ func (a *adopted) updateAddresses(prior, fresh object) {
 
 func (a adopted) keepsFiles(config object) bool {
 	return a.Files && !slices.ContainsFunc(bootFileAttributes, func(name string) bool { return config[name] != nil })
+}
+
+// refuseKept refuses a plan that shows settings as removed although they stay, unless an import has put them into the state.
+func (a adopted) refuseKept(kept []string) error {
+	if a.Settings || len(kept) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s. To keep the value without managing it, add the attribute to ignore_changes", kept[0])
 }
 
 // after returns the parts that are still adopted after an update. Data stays adopted if `ignore_changes` has kept it in the plan.

@@ -66,6 +66,8 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 			return answer, err
 		case refused.Details.Remedy == "takeData":
 			return answer, tenantError(err)
+		case refused.Details.Remedy == "exposeTenant":
+			return answer, exposureError(err)
 		case b.retriesConflict && refused.Status == http.StatusConflict && time.Now().Before(end):
 			continue
 		case refused.Details.Remedy != "takeOver":
@@ -79,6 +81,10 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 
 func tenantError(refused error) error {
 	return fmt.Errorf("%s. Nothing was written. Delete that data, or choose another name", causeOf(refused))
+}
+
+func exposureError(refused error) error {
+	return fmt.Errorf("%s. Nothing was written. If you intend that, grant the access once with metadctl and --expose", causeOf(refused))
 }
 
 func addressError(taken error) error {

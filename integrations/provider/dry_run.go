@@ -111,6 +111,8 @@ func (l *lifecycle) dryRun(ctx context.Context, w plannedWrite) error {
 		return nil
 	case answer.Details.Remedy == "takeOver":
 		return refusal{error: addressError(answer)}
+	case answer.Details.Remedy == "exposeTenant":
+		return refusal{error: exposureError(answer)}
 	case answer.Details.Remedy == "takeData":
 		return refusal{error: tenantError(answer)}
 	}

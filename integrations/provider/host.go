@@ -146,5 +146,6 @@ func planHost(config, prior object, a adopted) (computed object, warnings []stri
 	if plain.IsKnown(config["addresses"]) && plain.IsKnown(config["networks"]) {
 		warnings = append(warnings, addressWarnings(config, prior, a)...)
 	}
-	return computed, slices.Concat(warnings, keptListWarnings(config, prior)), nil
+	kept := keptLists(config, prior)
+	return computed, slices.Concat(warnings, kept), a.refuseKept(kept)
 }

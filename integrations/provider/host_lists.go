@@ -46,12 +46,12 @@ func (l optionalList) addTo(document object, c change) error {
 	return nil
 }
 
-// keptListWarnings warns of each list whose attribute was removed from the configuration. The plan shows its items as removed,
+// keptLists describes each list whose attribute was removed from the configuration. The plan shows its items as removed,
 // but the host keeps them.
-func keptListWarnings(config, prior object) (warnings []string) {
+func keptLists(config, prior object) (warnings []string) {
 	for _, l := range optionalLists {
 		if kept := l.itemsOf(prior[l.name]); config[l.name] == nil && len(kept) > 0 {
-			warnings = append(warnings, fmt.Sprintf("the host %q keeps its %s: %s; omitting the attribute leaves them unchanged; to remove them, set %s = []", prior["name"], l.plural, strings.Join(kept, ", "), l.name))
+			warnings = append(warnings, fmt.Sprintf("the host %q would keep its %s: %s; omitting the attribute leaves them unchanged; to remove them, set %s = []", prior["name"], l.plural, strings.Join(kept, ", "), l.name))
 		}
 	}
 	return warnings

@@ -84,7 +84,7 @@ func TestAHostKeepsOnlyTheLeasesInItsNetworks(t *testing.T) {
 			host.state = hostState(c.before)
 			plan.refresh(host)
 		}
-		if plan.plan(host); !reflect.DeepEqual(host.planned, host.state) {
+		if plan.plan(host); plan.errors == "" && !reflect.DeepEqual(host.planned, host.state) {
 			apply.apply(host)
 		}
 		expectText(t, name, plan.warnings, c.warning)
@@ -112,7 +112,7 @@ func TestAHostManagesMACsOnlyWithTheAttribute(t *testing.T) {
 		"another one":            {a, b, a, b, "", ""},
 		"drift":                  {a, a, a + " " + b, a, "", ""},
 		"an empty set":           {a, "", a, "", "", ""},
-		"the attribute goes":     {a, "-", a, "-", "keeps its MAC addresses", ""},
+		"the attribute goes":     {a, "-", a, unchanged, "", "would keep its MAC addresses"},
 		"the attribute comes":    {"-", a, a, "-", "", ""},
 		"one that no plan shows": {"-", b, a, unchanged, "", `has the MAC address "` + a},
 	} {

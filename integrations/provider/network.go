@@ -125,14 +125,14 @@ func importedNetwork(id string) object {
 	return object{"name": id, "enroll": []any{}, "enroll_choices": []any{}, "enroll_limit": json.Number("0")}
 }
 
-// planNetwork warns of each setting whose attribute was removed from the configuration. The plan shows it as removed, but it stays.
-func planNetwork(config, prior object, _ adopted) (computed object, warnings []string, err error) {
+// planNetwork finds each setting whose attribute was removed from the configuration. The plan shows it as removed, but it stays.
+func planNetwork(config, prior object, a adopted) (computed object, warnings []string, err error) {
 	for _, s := range optionalSettings {
 		if kept := prior[s.attribute]; config[s.attribute] == nil && kept != nil && kept != "" && fmt.Sprint(kept) != s.reset {
-			warnings = append(warnings, fmt.Sprintf("the network %q keeps its setting %s although the attribute was removed; to reset the setting, set %[2]s = %s", prior["name"], s.attribute, s.reset))
+			warnings = append(warnings, fmt.Sprintf("the network %q would keep its setting %s although the attribute was removed; to reset the setting, set %[2]s = %s", prior["name"], s.attribute, s.reset))
 		}
 	}
-	return nil, warnings, nil
+	return nil, warnings, a.refuseKept(warnings)
 }
 
 func readNetwork(ctx context.Context, api *client.Manage, prior object) (*remote, error) {

@@ -25,8 +25,8 @@ func TestANetworkManagesEnrollmentOnlyWithTheAttributes(t *testing.T) {
 	all := object{"enroll": list("base web"), "enroll_choices": list("db"), "enroll_limit": json.Number("50")}
 	// `written` is the start of the body, whose members are sorted.
 	for name, c := range map[string]struct {
-		before, after    object
-		written, warning string
+		before, after object
+		written, err  string
 	}{
 		"no attribute":        {nil, nil, "", ""},
 		"another setting":     {nil, object{"reports": true}, `{"maxLag"`, ""},
@@ -37,18 +37,18 @@ func TestANetworkManagesEnrollmentOnlyWithTheAttributes(t *testing.T) {
 		"a tenant and FQDNs":  {nil, object{"tenant": "red", "enroll_fqdn": true}, `{"enrollFqdn":true,"maxLag":null,"neutron":false,"proxies":[],"reports":false,"session":null,"tenant":"red"}`, ""},
 		"no tenant":           {object{"tenant": ""}, object{"tenant": ""}, "", ""},
 		"turned off":          {object{"enroll": list("base web")}, object{"enroll": list("")}, `{"enroll":[],"maxLag"`, ""},
-		"the attribute goes":  {object{"enroll": list("base web")}, nil, `{"maxLag"`, "keeps its setting enroll although the attribute was removed; to reset the setting, set enroll = []"},
+		"the attribute goes":  {object{"enroll": list("base web")}, nil, "", "would keep its setting enroll although the attribute was removed; to reset the setting, set enroll = []"},
 		"an unset one goes":   {object{"hold_unregistered": false}, nil, `{"maxLag"`, ""},
 		"the attribute comes": {nil, object{"hold_unregistered": true}, `{"holdUnregistered":true,"maxLag"`, ""},
 	} {
 		node := enrollingNode(t)
 		network := &instance{kind: networkKind, state: lanWith(c.before), config: lanWith(c.after)}
 		plan, apply := start(t, node), start(t, node)
-		if plan.refreshAndPlan(network); !reflect.DeepEqual(network.planned, network.state) {
+		if plan.refreshAndPlan(network); plan.errors == "" && !reflect.DeepEqual(network.planned, network.state) {
 			apply.apply(network)
 		}
-		expectText(t, name, plan.warnings, c.warning)
-		expectText(t, name, plan.errors+apply.errors, "")
+		expectText(t, name, plan.warnings, "")
+		expectText(t, name, plan.errors+apply.errors, c.err)
 		expectText(t, name, node.written(), c.written)
 	}
 }

@@ -18,7 +18,7 @@ var profileKind = kind{
 	schema: schema.Schema{
 		Description: "Boot files and data that many hosts share. Writing a profile's boot files requires the admin scope",
 		Attributes: profiles.withSharedAttributes(map[string]schema.Attribute{
-			"tenant": schema.StringAttribute{Optional: true, Description: "The tenant that owns the profile. Assigning the profile to another tenant's host causes a warning"},
+			"tenant": schema.StringAttribute{Optional: true, Description: "The tenant that owns the profile. A host of another tenant cannot get the profile"},
 		}),
 	},
 	normalizers: map[string]normalizer{"name": normalizeName, "tenant": normalizeTenant, "data": normalizeData, "boot_files": normalizeTextFiles},

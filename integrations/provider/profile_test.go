@@ -22,7 +22,7 @@ func TestAHostManagesProfilesOnlyWithTheAttribute(t *testing.T) {
 		"drift":                   {"a", "a", "a b", "a", "", ""},
 		"an empty list":           {"a", "", "a", "", "", ""},
 		"a node without profiles": {"-", "", "-", "-", "", ""},
-		"the attribute goes":      {"a", "-", "a", "-", "keeps its profiles", ""},
+		"the attribute goes":      {"a", "-", "a", unchanged, "", "would keep its profiles"},
 		"the attribute comes":     {"-", "a b", "a", "a b", "", ""},
 		"one that no plan shows":  {"-", "b", "a", unchanged, "", `has the profile "a"`},
 	} {
@@ -31,7 +31,7 @@ func TestAHostManagesProfilesOnlyWithTheAttribute(t *testing.T) {
 		node := newCannedNode(t, object{"/v1/hosts/web": stored})
 		host := &instance{kind: hostKind, state: hostState(with(c.before)), config: with(c.after)}
 		plan, apply := start(t, node), start(t, node)
-		if plan.refreshAndPlan(host); !reflect.DeepEqual(host.planned, host.state) {
+		if plan.refreshAndPlan(host); plan.errors == "" && !reflect.DeepEqual(host.planned, host.state) {
 			apply.apply(host)
 		}
 		expectText(t, name, plan.warnings, c.warning)

@@ -127,6 +127,12 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await manage('PUT', '/v1/mapping/10.0.0.2/a', '"/key*"')).status).toBe(400);
     },
   ],
+  'a rule or a mapping that shows the host of another tenant: is rejected with 409': [
+    async () => {
+      await put('/v1/hosts/owned', { addresses: [], tenant: 'red' });
+      expect((await manage('PUT', '/v1/mapping/10.0.0.2/a', '"/nodes/owned"')).status).toBe(409);
+    },
+  ],
   'a write to /v1/mapping/10.0.0.0/24: is rejected with 400': [
     async () => expect((await manage('PUT', '/v1/mapping/10.0.0.0/24', '{"a":"/a"}')).status).toBe(400),
   ],

@@ -51,6 +51,38 @@ describe('a name that another tenant has', () => {
     await site.must(`${line} --take-data`);
   });
 
+  test.for<string | object>([
+    `host add app ${BLUE} --tenant blue --path peer=/nodes/db`,
+    'range replace 10.0.0.0/24@blue --allow /nodes',
+    { hosts: { app: { addresses: [BLUE], mapping: { peer: '/nodes/db' } } } },
+  ])('is readable only with --expose: %j', async (write) => {
+    const site = await InProcessSite.open();
+    await site.must(`host add db ${RED} --tenant red`, 'put /nodes/db/password of-red');
+    const line = typeof write === 'string' ? write : `apply ${site.fileWith(write)} --yes`;
+    for (const more of ['', ' --dry-run'])
+      expect(await site.run(line + more)).toEqual({
+        code: 4,
+        output: expect.stringMatching(/of the tenant "red"; to allow that, pass --expose/),
+      });
+    expect(await site.read(BLUE, '/nodes/db/password')).toBe(null);
+    await site.must(`${line} --expose`);
+    expect(await site.read(BLUE, '/nodes/db/password')).toBe('of-red');
+  });
+
+  test('passes with its network and its profile in one apply', async () => {
+    const site = await InProcessSite.open();
+    await site.must('profile set a --tenant red', 'network set lan --tenant red --enroll a');
+    for (const [tenant, profile] of [
+      ['blue', 'b'],
+      ['green', 'b'],
+    ] as const) {
+      const files = { profiles: { [profile]: { tenant } }, networks: { lan: { tenant, enroll: [profile] } } };
+      const folder = site.folderWith('site.json', JSON.stringify(files));
+      await site.must(`apply ${folder}/site.json --yes --take-data`);
+      expect(await site.manage('/v1/networks/lan')).toMatchObject(files.networks.lan);
+    }
+  });
+
   test('is accepted by the API with takeData, and with a warning', async () => {
     const { node } = await InProcessSite.open();
     await node.write('PUT', '/v1/hosts/web-1', { addresses: [RED], tenant: 'red' });
@@ -94,15 +126,15 @@ describe('a warning', () => {
       { hosts: { db: { addresses: [BLUE], tenant: 'red' } } },
       LEFT,
     ],
-    ['of a key to a foreign host', [], `host add app ${BLUE} --path peer=/nodes/db`, READS],
+    ['of a key to a foreign host', [], `host add app ${BLUE} --path peer=/nodes/db --expose`, READS],
     [
       'of a key in another tenant',
       [],
-      `host add app ${RED_2} --tenant blue --allow /nodes/db/password`,
+      `host add app ${RED_2} --tenant blue --allow /nodes/db/password --expose`,
       READS,
     ],
-    ['of a range', [], 'range replace 10.0.0.0/24@blue --path peer=/nodes/db', READS],
-    ['of a wildcard', [], `host add app ${BLUE} --allow /nodes/*/password`, /hosts of all networks/],
+    ['of a range', [], 'range replace 10.0.0.0/24@blue --path peer=/nodes/db --expose', READS],
+    ['of a wildcard', [], `host add app ${BLUE} --allow /nodes/*/password --expose`, /hosts of all networks/],
     [
       'of a foreign reader that was there first',
       [`host add app ${BLUE} --path peer=/nodes/web`],
@@ -118,7 +150,7 @@ describe('a warning', () => {
     [
       'of a range in the network of a tenant',
       [],
-      'range replace 10.0.0.0/24@red --path peer=/nodes/db',
+      'range replace 10.0.0.0/24@red --path peer=/nodes/db --expose',
       READS,
     ],
     [
@@ -223,6 +255,19 @@ describe('addresses without a registered host', () => {
     expect(warnings).toContainEqual(expect.stringMatching(warning));
     expect(JSON.parse(headers.get('x-metad-warning') ?? '[]')).toEqual(warnings);
   });
+});
+
+test('apply refuses an overridden rule, unless it is literal or already stored', async () => {
+  const site = await InProcessSite.open();
+  const rules = [{ allow: '/roles/web' }, { forbid: '/roles/*/secret' }];
+  const line = `apply --yes ${site.fileWith({ hosts: { web: { addresses: [RED], rules } } })}`;
+  expect(await site.run(line)).toEqual({
+    code: 1,
+    output: expect.stringMatching(/:\d+: .* is overridden by/),
+  });
+  await site.must(`${line} --literal`, line);
+  await site.must(`put ${SECRET} s`, `host edit web --forbid ${SECRET}`, `host add web ${RED_2}`);
+  expect(await site.read(RED, SECRET)).toBe(null);
 });
 
 test('one tenant in one network may read all its hosts without a warning', async () => {

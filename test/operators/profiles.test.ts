@@ -276,7 +276,9 @@ test('an edit of many hosts gives each warning on tenants once', async () => {
     await site.node.write('PUT', `/v1/hosts/h${at}`, { addresses: [`10.0.0.${at}`], tenant: 'red' });
   const others = 'likewise for 11 more: "h11", "h12", "h13", ...';
   expect(
-    warningsIn(await site.must('host edit --of-tenant red --tenant blue --take-data --profile web --yes')),
+    warningsIn(
+      await site.must('host edit --of-tenant red --tenant blue --take-data --profile web --expose --yes'),
+    ),
   ).toEqual([
     `the host "h10" exists (network default, tenant "red"); this lets the tenant "blue" read its data and boot files; ${others}`,
     `"h10" has the tenant "blue", but reads the profile "web" of the tenant "red"; ${others}`,

@@ -34,7 +34,7 @@ const forbid = one(`--forbid ${GUARDED}`, '--forbid /roles/*/secret');
 const grant = fc.oneof(
   role,
   line(role, forbid),
-  host.map((name) => `--path peer=/nodes/${name}`),
+  host.map((name) => `--path peer=/nodes/${name}`).chain((peer) => one(peer, `${peer} --expose`)),
 );
 const definition = fc
   .record(

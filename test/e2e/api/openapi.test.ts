@@ -130,7 +130,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
         at: 'web',
         body: {
           rules: [
-            { path: '/*/key', mode: 0 },
+            { path: '/a/*/key', mode: 0 },
             { path: '/a', mode: 1 },
           ],
         },

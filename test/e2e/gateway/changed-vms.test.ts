@@ -31,7 +31,9 @@ test("a tenant's profile in its own network gets no warning, and the hosts get t
   expect(setUp).not.toContain('warning');
   const [, host] = await enrolled();
   expect(await ok(`host show ${host}`)).toMatch(/condition: +running.*tenant: +red/s);
-  expect(await ok('network set red1 --tenant none --dry-run')).toMatch(/none.*keep their tenant.*can read/s);
+  expect(await ok('network set red1 --tenant none --enroll web --dry-run')).toMatch(
+    /none.*keep their tenant/s,
+  );
   await cluster.manage(1, 'PUT', '/v1/networks/red1', { reports: true });
   expect(await ok('network show red1')).toMatch(/TENANT.*web +red/s);
 });
@@ -107,7 +109,9 @@ test("no printed command gives red's host to a VM in blue's network, not even to
       expect(commandsIn(await ok(line))).toEqual([]);
   }
   expect(await ok(`host show ${host}`)).toMatch(/other tenant: .*"red".*"blue"/);
-  expect(await ok(`host bind ${host} ${nicOf(blue)} --dry-run`)).toContain('network of another tenant');
+  expect(await ok(`host add ${host} ${nicOf(blue)} --expose --dry-run`)).toContain(
+    'network of another tenant',
+  );
   site.vms.delete(blue);
   red.network = 'red1';
 });

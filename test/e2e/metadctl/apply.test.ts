@@ -127,12 +127,12 @@ test('export, then apply over any other state, gives the same state', async () =
   }: typeof STATE extends fc.Arbitrary<infer S> ? S : never) => {
     await clear();
     await client.data.merge('/', data);
-    for (const [at, { name, count, grant, differs, userData, ...settings }] of hosts.entries()) {
+    for (const [at, { name, count, grant, differs, userData, session }] of hosts.entries()) {
       const addresses = [`10.0.0.${at + 1}`, `fd00::${at + 1}@red`].slice(0, count);
       await client.hosts.put(name, {
         addresses,
         ...grant,
-        ...settings,
+        session,
         cloudInit: userData ? { 'user-data': userData } : {},
       });
       if (differs && count === 2) await client.mapping.replace(`/${addresses[1]}`, differs.mapping);
@@ -141,13 +141,15 @@ test('export, then apply over any other state, gives the same state', async () =
     if (unnamed.rules) await client.rules.set({ '10.0.9.9': unnamed.rules });
     await client.ranges.put('10.1.0.0/16@red', range);
     await client.networks.put('red', { ...network, proxies: ['10.0.0.200'] });
+    // The tenants come last, because the grants may cross them.
+    for (const { name, tenant } of hosts) await client.hosts.patch(name, { tenant });
   };
   const property = fc.asyncProperty(STATE, STATE, async (wanted, other) => {
     await fill(wanted);
     const [before, folder] = [await state(), folderOf()];
     expect(await run(`export ${folder}`)).toMatchObject({ code: 0 });
     await fill(other);
-    const { code, output } = await run(`apply ${folder} ${EVERYTHING} --yes`);
+    const { code, output } = await run(`apply ${folder} ${EVERYTHING} --yes --expose`);
     expect(code, output).toBe(0);
     expect(await state()).toEqual(before);
     expect(await run(`apply ${folder} ${EVERYTHING}`)).toEqual({ code: 0, output: 'Nothing to change.\n' });

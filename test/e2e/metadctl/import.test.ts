@@ -159,23 +159,34 @@ test('rules decide as in the original, and invalid ones allow nothing', () => {
   expect(warnings).toHaveLength(2);
 });
 
-test('misspelled rules are imported with a warning, listed by the health check, and can be applied again', async () => {
-  const rules = [{ path: '/key*', mode: 0 }];
-  const source = createServer(({ url }, response) =>
-    response.end(JSON.stringify(url === '/v1/rule' ? { '10.0.9.1': rules } : {})),
-  ).listen(0, '127.0.0.1');
-  onTestFinished(() => void source.close());
-  await once(source, 'listening');
-  const cause = 'the path "/key*" has a literal "*"';
-  const found = { code: 0, output: expect.stringContaining(cause) };
-  expect(await run(`metad 127.0.0.1:${Object(source.address()).port} --merge`)).toMatchObject(found);
-  const ctl = (...args: string[]) => metadctl(...args, ...cluster.endpoints(1));
-  expect(await ctl('check', 'health')).toMatchObject(found);
+test.for([
+  ['misspelled', [{ path: '/key*', mode: 0 }], 'the path "/key*" has a literal "*"'],
+  [
+    'overridden',
+    [
+      { path: '/*/key', mode: 0 },
+      { path: '/a', mode: 1 },
+    ],
+    'is overridden by the rule that allows "/a"',
+  ],
+] as const)(
+  '%s rules are imported with a warning, listed by the health check, and can be applied again',
+  async ([kind, rules, cause]) => {
+    const source = createServer(({ url }, response) =>
+      response.end(JSON.stringify(url === '/v1/rule' ? { '10.0.9.1': rules } : {})),
+    ).listen(0, '127.0.0.1');
+    onTestFinished(() => void source.close());
+    await once(source, 'listening');
+    const found = { code: 0, output: expect.stringContaining(cause) };
+    expect(await run(`metad 127.0.0.1:${Object(source.address()).port} --merge`)).toMatchObject(found);
+    const ctl = (...args: string[]) => metadctl(...args, ...cluster.endpoints(1));
+    expect(await ctl('check', 'health')).toMatchObject(found);
 
-  const folder = join(cluster.scratch('misspelled'), 'export');
-  expect(await ctl('export', folder)).toMatchObject({ code: 0 });
-  await cluster.manage(1, 'DELETE', '/v1/rule?hosts=10.0.9.1');
-  expect(await ctl('apply', folder, '--yes')).toMatchObject({ ...found, code: 1 });
-  expect(await ctl('apply', folder, '--yes', '--literal')).toMatchObject({ code: 0 });
-  expect(await ctl('check', 'health')).toMatchObject(found);
-});
+    const folder = join(cluster.scratch(kind), 'export');
+    expect(await ctl('export', folder)).toMatchObject({ code: 0 });
+    await cluster.manage(1, 'DELETE', '/v1/rule?hosts=10.0.9.1');
+    expect(await ctl('apply', folder, '--yes')).toMatchObject({ ...found, code: 1 });
+    expect(await ctl('apply', folder, '--yes', '--literal')).toMatchObject({ code: 0 });
+    expect(await ctl('check', 'health')).toMatchObject(found);
+  },
+);

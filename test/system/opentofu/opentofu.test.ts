@@ -620,14 +620,11 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
   test("shows the server's warnings as warnings", async () => {
     const tofu = await open(
       host('careless', 'addresses = ["10.8.0.1"]\nboot_files = { user-data = "packages: []" }') +
-        resource(
-          'metad_range',
-          'range = "10.8.1.0/24"\nrules = { "/keys" = "allow", "/*/secret" = "forbid" }',
-        ),
+        resource('metad_range', 'range = "10.8.1.0/24"\nmapping = { cloud-init = "/keys" }'),
     );
     const warnings = (await tofu.apply()).split('Warning: ').slice(1);
     expect(warnings).toHaveLength(2);
-    for (const part of ['#cloud-config', 'is overridden'])
+    for (const part of ['#cloud-config', 'never serves boot files'])
       expect(warnings).toContainEqual(expect.stringContaining(part));
   });
 
@@ -714,6 +711,10 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       '/nodes/bad/keys overlaps with the host "bad"',
     ],
     [resource('metad_range', 'range = "10.0.8.5/24"'), 'the range that contains it is 10.0.8.0/24'],
+    [
+      resource('metad_range', 'range = "10.8.2.0/24"\nrules = { "/keys" = "allow", "/*/secret" = "forbid" }'),
+      'is overridden',
+    ],
     [resource('metad_network', 'name = "Red"'), 'lower-case letters'],
     [host('bad', ''), 'set at least one of addresses, macs and networks'],
     [host('bad', 'addresses = ["10.0.0.0/24"]'), '"10.0.0.0/24" is not an address'],

@@ -424,6 +424,8 @@ export interface EraseBody {
 export interface Batch<Operation = BatchOperation> {
   readonly if?: readonly BatchCondition[] | undefined;
   readonly do: readonly Operation[];
-  /** If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled. */
+  /** If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled or overridden. */
   readonly literal?: boolean | undefined;
+  /** If true, the batch may let a machine read a host or a profile of another tenant. */
+  readonly expose?: boolean | undefined;
 }

@@ -7,6 +7,8 @@ export const REMEDIES = [
   'overwrite',
   /** Repeat the undo with `expose`. */
   'expose',
+  /** Repeat the write as a batch with `expose`. */
+  'exposeTenant',
   /** Look for another version in the history. */
   'readHistory',
   /** Read the present state, and follow the changes from there. */

@@ -10,7 +10,7 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { overruledPart } from '@metad/metad-api/internal/access';
 
 /**
- * Wildcards at many levels have very many combinations. Beyond this limit, the node warns of a forbidding rule that an
+ * Wildcards at many levels have very many combinations. Beyond this limit, the node refuses a forbidding rule that an
  * allowing rule still beats.
  */
 const MAX_DERIVED = 10_000;

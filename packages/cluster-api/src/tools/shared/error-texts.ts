@@ -6,7 +6,10 @@ import type { MetadError, ProblemDetails, Remedy, Warned } from '@metad/metad-ap
 /** A tool's own advice for each remedy code, such as the name of a flag. An empty text means no advice. */
 export type RemedyTexts = { readonly [remedy in Remedy]?: string };
 
-const FLAGS: RemedyTexts = { takeData: 'to allow that, pass --take-data' };
+const FLAGS: RemedyTexts = {
+  takeData: 'to allow that, pass --take-data',
+  exposeTenant: 'to allow that, pass --expose',
+};
 
 /**
  * Returns the details of a MetadError, or null. It avoids `instanceof`, which would import the API client: most

@@ -90,7 +90,7 @@ export async function readGuestFaults(
       ...misspelledRules.map((text) => ({
         fault: `an access rule probably has no effect: ${printable(text)}`,
         remedy:
-          'correct the rule with metadctl host edit or metadctl range edit, and their option --remove-rule',
+          'correct the rule with metadctl host edit or metadctl range edit, and their options --remove-rule and --forbid',
       })),
     ];
   } catch (error) {

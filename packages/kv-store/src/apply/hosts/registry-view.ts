@@ -156,6 +156,11 @@ export class RegistryView {
     return this.names(index, page).map((name) => name.slice(start.length));
   }
 
+  /** The name of a host or a profile that has a tenant other than this one. Tenants have no index, so this is a scan. */
+  ofOtherTenant(kind: 'host' | 'profile', tenant: string): string | undefined {
+    return this.#statements.ofOtherTenant.get(kind, tenant);
+  }
+
   host(name: string): HostRecord | undefined {
     return this.#parsed('host', name);
   }
@@ -315,6 +320,11 @@ function prepareStatements(db: Database.Database) {
          ORDER BY name`,
       )
       .raw(),
+    ofOtherTenant: db
+      .prepare<[kind: string, tenant: string], string>(
+        `SELECT name FROM registry WHERE kind = ? AND NOT instr(value, '"tenant":""') AND value ->> 'tenant' != ? LIMIT 1`,
+      )
+      .pluck(),
     profilesOf: db
       .prepare<[client: string], string | null>(
         `SELECT value ->> 'profiles' FROM registry WHERE kind = 'host'

@@ -47,6 +47,7 @@ interface Batch {
   /** For each operation, the index of the item in `do` that produced it. One item can produce several operations. */
   readonly items: readonly number[];
   readonly isLiteral: boolean;
+  readonly exposes: boolean;
 }
 
 /** The inputs for converting the items of one batch: the trees that it can write, and the limits of one write. */
@@ -124,8 +125,12 @@ const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Ite
         .boolean()
         .optional()
         .describe(
-          'If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled',
+          'If true, the paths of conditions, rules and mapping targets are accepted even if they look misspelled or overridden',
         ),
+      expose: z
+        .boolean()
+        .optional()
+        .describe('If true, the batch may let a machine read a host or a profile of another tenant'),
     } satisfies WideShapeOf<Untyped<BatchBody, 'if' | 'do'>>,
     { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
   );
@@ -194,9 +199,11 @@ function* readBatch(document: JsonValue, context: BatchContext): Steps<Checked<B
       items.push(i);
     }
   }
-  const isLiteral = lists.value.literal ?? false;
+  const { literal: isLiteral = false, expose: exposes = false } = lists.value;
   const misspelled = isLiteral ? null : yield* findSuspectCondition(preconditions, operations);
-  return misspelled === null ? ok({ preconditions, operations, items, isLiteral }) : refuse(misspelled);
+  return misspelled === null
+    ? ok({ preconditions, operations, items, isLiteral, exposes })
+    : refuse(misspelled);
 }
 
 function readCondition(item: ConditionItem, context: BatchContext): Checked<Precondition> {

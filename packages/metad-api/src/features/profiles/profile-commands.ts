@@ -26,7 +26,7 @@ export const PROFILE_INPUT = z
       .string()
       .optional()
       .describe(
-        "The profile's owner; empty for none. Giving the profile to a host of another tenant causes a warning",
+        "The profile's owner; empty for none. A host of another tenant gets the profile only in a batch with `expose`",
       ),
     merge: z
       .boolean()

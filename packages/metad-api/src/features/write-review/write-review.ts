@@ -1,5 +1,5 @@
 import { type AccessChange, isUndo, namesProfile } from '@metad/kv-store/internal';
-import { type Checked, ok, refuse } from '../../core/http/problem.ts';
+import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';
 import { inTurns } from '../../core/steps.ts';
@@ -12,8 +12,10 @@ import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
 import { findTakenInstanceId } from '../hosts/checks/instance-ids.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
+import { ForeignGrants } from '../isolation/foreign-grants.ts';
 import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
+import { refuseLosingRule } from '../isolation/losing-rules.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -26,7 +28,7 @@ interface ReviewParts extends DeliveryParts {
   readonly gatewayWatch: GatewayWatch;
 }
 
-/** Runs the checks of all features on a write before it is proposed. Only the first four checks can refuse the write. */
+/** Runs the checks of all features on a write before it is proposed. Only the first five checks can refuse the write. */
 export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Checked<ReviewedWrite>> {
   const { operations, identity, mayReadRules } = write;
   const { feed } = parts;
@@ -42,6 +44,8 @@ export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Pro
     const problem = (await parts.freshness.passBarrier()) ?? findTaken();
     if (problem !== null) return refuse(problem);
   }
+  const leak = await findLeak(write, parts);
+  if (leak !== null) return refuse(leak);
   const joins = operations.some(mayJoinFiles) ? await inTurns(reviewJoins(operations, feed)) : null;
   if (joins?.type === 'problem') return joins;
   const tenants = await reviewTenantChanges(hosts.value.operations, parts);
@@ -66,6 +70,24 @@ export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Pro
     operations: tenants.value.operations,
     review: (access) => collectWarnings({ ...write, access, warnings, bootChanges, newTenants }, parts),
   });
+}
+
+/** Refuses a write that shows more than it appears to: through an overridden rule, or to another tenant. */
+async function findLeak({ plan, mayReadRules }: WriteToReview, parts: ReviewParts): Promise<Problem | null> {
+  const { operations, items } = plan;
+  // A sender that may not read rules can grant nothing, and must not learn of tenants.
+  if (isUndo(operations) || !mayReadRules) return null;
+  const findForeign = async () => (await inTurns(new ForeignGrants(operations).find(parts.feed)))[0] ?? null;
+  // The original API uses overridden rules as exceptions, so its own route only warns of them.
+  const isOriginal = items === undefined && operations[0]?.type === 'setRules';
+  let found = plan.isLiteral || isOriginal ? null : refuseLosingRule(operations);
+  if (found === null && !plan.exposes && (await findForeign()) !== null) {
+    // The sender may have just changed a tenant through another node.
+    const lag = await parts.freshness.passBarrier();
+    if (lag !== null) return lag;
+    found = await findForeign();
+  }
+  return found && (items === undefined ? found[0] : atItem('do', items[found[1]] ?? found[1], found[0]));
 }
 
 /**

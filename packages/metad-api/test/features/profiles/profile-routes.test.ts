@@ -29,7 +29,7 @@ async function twoProfiles(host: object = {}) {
   };
   const json = async (path: string) => JSON.parse(String(await guest(path)));
   const warnings = async (...operations: object[]) =>
-    (await calls.must('POST /v1/batch-preview', { do: operations })).body.warnings;
+    (await calls.must('POST /v1/batch-preview', { do: operations, expose: true })).body.warnings;
   return { ...calls, guest, json, warnings };
 }
 

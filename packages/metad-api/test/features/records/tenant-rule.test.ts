@@ -30,7 +30,7 @@ async function withVmsOfRed() {
 }
 
 test.for<[string, object]>([
-  [NETWORK, { tenant: 'blue' }],
+  [NETWORK, { tenant: 'blue', enroll: ['other'] }],
   [NETWORK, { enroll: ['other'] }],
   ['/v1/profiles/base', { tenant: 'blue', takeData: true }],
 ])('a write of %s with %j leaves the hosts and VMs with their tenant', async ([path, body]) => {
@@ -52,7 +52,7 @@ test('the tenant outlasts a time in which the network has no settings, and a res
   const all = cluster.replica.state.read((view) => view.settings(''));
   expect(restoredGatewayKeys(all)).toEqual(expect.arrayContaining(records()));
   expect(records()).toHaveLength(2);
-  await cluster.write('PUT', NETWORK, { tenant: 'red' });
+  await cluster.write('PUT', NETWORK, { tenant: 'red', enroll: ['base'] });
   expect(records()).toEqual([]);
 });
 
@@ -65,7 +65,7 @@ test('a network that loses its tenant lists its hosts, and refuses no VM', async
 
 test("an undo that would give a running VM's network to another tenant is refused", async () => {
   const { cluster } = await withVmsOfRed();
-  const version = await cluster.write('PUT', NETWORK, { tenant: 'blue' });
+  const version = await cluster.write('PUT', NETWORK, { tenant: 'blue', enroll: ['other'] });
   cluster.hypervisor.report = reportOf(vmOf(4));
   await cluster.probe(cluster.hypervisor, 1);
   const response = await cluster.manage('POST', '/v1/undo', { version });
@@ -78,7 +78,7 @@ test("an undo that would give a running VM's network to another tenant is refuse
 test('an enrollment is checked again if its network changes before it is applied', async () => {
   const { cluster, hostsOf } = await withVmsOfRed();
   vi.spyOn(cluster.replica, 'propose').mockImplementationOnce(async (write) => {
-    await cluster.write('PUT', NETWORK, { tenant: 'blue' });
+    await cluster.write('PUT', NETWORK, { tenant: 'blue', enroll: ['other'] });
     return cluster.replica.propose(write);
   });
   expect(await hostsOf(WITHOUT_HOST)).toEqual([null]);
@@ -110,7 +110,7 @@ test('an undo that would give such a VM the host is refused, even if it leaves t
 });
 
 test.for<{ change: string; first?: 'DELETE'; method: 'PUT' | 'DELETE'; body?: object }>([
-  { change: 'pass to another tenant', method: 'PUT', body: { tenant: 'blue' } },
+  { change: 'pass to another tenant', method: 'PUT', body: { tenant: 'blue', enroll: ['other'] } },
   { change: 'lose its tenant', method: 'DELETE' },
   { change: 'gain a tenant', first: 'DELETE', method: 'PUT', body: { tenant: 'blue' } },
 ])(

@@ -10,6 +10,7 @@ import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/
 const REMEDIES: RemedyTexts = {
   takeOver: 'remove the address from its current owner first, or take it over',
   takeData: 'to allow that, use metadctl with --take-data',
+  exposeTenant: 'to allow that, use metadctl with --expose',
   overwrite: 'choose below whether to overwrite the later change',
   expose: 'check those later changes, then choose below whether to restore the data',
   readHistory: '',

@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { EXPOSE } from '../hosts/grant-flags.ts';
 import { TAKE_DATA } from '../hosts/host-flags.ts';
 import { allProfiles } from '../hosts/profiles.ts';
 import type { ApplyFlags, InputFlags } from './apply.ts';
@@ -29,7 +30,8 @@ A CSV file needs columns for names and addresses; other columns become the host'
 export function planCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the planned changes without applying them')
-    .option('--yes', 'Do not ask for confirmation');
+    .option('--yes', 'Do not ask for confirmation')
+    .option(...EXPOSE);
 }
 
 /** `export`: writes the cluster's content as files. */
@@ -68,7 +70,10 @@ export function applyCommand(options: ProgramOptions): Command {
       '--exit_code',
       `With --dry-run: exit with code ${EXIT.differs} if applying the files would change the cluster`,
     )
-    .option('--literal', 'Write access rules and mapping targets even if their paths look misspelled')
+    .option(
+      '--literal',
+      'Write access rules and mapping targets even if they look misspelled, or a forbid rule is overridden',
+    )
     .option(
       '--take_over',
       'Allow a host to take an address that is already in use, and allow a CSV file to move a host to another network or tenant',

@@ -103,6 +103,7 @@ export async function apply(
     prune: flags.prune ?? [],
     takesOver: flags.take_over ?? false,
     takeData: flags.take_data,
+    expose: flags.expose,
   };
   if (flags.literal) desired.isLiteral = true;
   desired.warnings.forEach(session.warn);

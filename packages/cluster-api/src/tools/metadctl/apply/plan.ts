@@ -45,6 +45,7 @@ export interface PlanOptions {
   readonly takesOver: boolean;
   /** `--take-data`: whether a host, a profile or their data may pass to another tenant. */
   readonly takeData?: true | undefined;
+  readonly expose?: true | undefined;
 }
 
 /** One write of a plan. It fails with 412 if the paths and records that it changes were modified after `version`. */
@@ -151,7 +152,7 @@ export async function makePlan(
     const coarseSteps = stepsAt(1);
     if (fitsOneWrite(coarseSteps)) steps = coarseSteps;
   }
-  const sender = { ...session, literal: desired.isLiteral || undefined };
+  const sender = { ...session, literal: desired.isLiteral || undefined, expose: options.expose };
   const batches = partsOf(steps).map((part, i, all) =>
     batchPart(part, sender, conditionAfterPart(all[i - 1] ?? [])),
   );
@@ -191,13 +192,13 @@ export async function makePlan(
  */
 function batchPart(
   steps: readonly Step[],
-  session: ManageSession & { readonly literal?: true | undefined },
+  session: ManageSession & { readonly [Flag in 'literal' | 'expose']?: true | undefined },
   afterPrevious: BatchCondition | null = null,
 ): Part {
-  const { client, signal, literal } = session;
+  const { client, signal, literal, expose } = session;
   const send = (version: number, ...more: BatchCondition[]) => {
     const batch = batchOf(steps, version);
-    return client.batch({ ...batch, literal, if: [...more, ...(batch.if ?? [])] }, { signal });
+    return client.batch({ ...batch, literal, expose, if: [...more, ...(batch.if ?? [])] }, { signal });
   };
   return {
     differences: steps.flatMap((step) => step.differences),
@@ -205,7 +206,7 @@ function batchPart(
     ...(afterPrevious !== null && { sendEarly: (version) => send(version, afterPrevious) }),
     preview: (reach) =>
       client.dryRun.batch(
-        { do: steps.flatMap((step) => step.operations), literal },
+        { do: steps.flatMap((step) => step.operations), literal, expose },
         { signal, reach, brief: true },
       ),
     split(position) {
@@ -313,12 +314,15 @@ function planNetworks(
       continue;
     }
     const after = { ...present, ...wanted };
-    const { enroll, enrollChoices } = present;
+    const { enroll, enrollChoices, tenant } = present;
     const addsProfile =
       after.enroll?.some((one) => !enroll?.includes(one)) ||
       after.enrollChoices?.some((one) => !enrollChoices?.includes(one));
-    const between = addsProfile ? { ...after, enroll, enrollChoices } : after;
-    const first = addsProfile && networkDifferences(name, present, between).length === 0 ? before : between;
+    // The new tenant must not be offered the old tenant's profiles, not even between two writes.
+    const passesOn = Boolean(enroll?.length) && after.tenant !== tenant;
+    const waits = addsProfile || passesOn;
+    const between = waits ? { ...after, enroll, enrollChoices, ...(passesOn && { tenant }) } : after;
+    const first = waits && networkDifferences(name, present, between).length === 0 ? before : between;
     early.push(...partOf(name, before, first));
     late.push(...partOf(name, first, after));
   }

@@ -53,7 +53,7 @@ export function bootOwnerOf(names: readonly string[]): string | null {
  * it in, and `makePlan` compares it with the cluster. Names and addresses are canonical.
  */
 export class DesiredState {
-  /** Whether rules and mapping targets are written even if they look misspelled. */
+  /** Whether rules and mapping targets are written even if they look misspelled or overridden. */
   isLiteral = false;
   readonly data = new Leaves();
   readonly hosts = new Map<string, DesiredHost>();

@@ -22,6 +22,7 @@ import { effectLines, formatReachReport, type ReachReport, reachReportOf } from 
 export interface WriteFlags {
   readonly dry_run?: true;
   readonly yes?: true;
+  readonly expose?: true;
 }
 
 interface Plan {
@@ -99,10 +100,12 @@ export async function write(
  * the write would throw.
  */
 async function withPreview(
-  plan: PlannedWrite | SingleWrite,
+  planned: PlannedWrite | SingleWrite,
   flags: WriteFlags,
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite | SingleWrite> {
+  const plan =
+    'batch' in planned ? { ...planned, batch: { ...planned.batch, expose: flags.expose } } : planned;
   if (plan.differences.length === 0) return plan;
   const reach = flags.dry_run || needsQuestion(plan, flags);
   const asking =

@@ -12,6 +12,8 @@ export const REMOVE_RULE = [
  * Adds the flags that change a grant: the mapping (`--path`) and the rules (`--allow`, `--forbid`) of a host or a
  * range.
  */
+export const EXPOSE = ['--expose', 'Allow a machine to read a host or a profile of another tenant'] as const;
+
 export function addGrantOptions(command: Command): Command {
   return command
     .option(
@@ -29,7 +31,8 @@ export function addGrantOptions(command: Command): Command {
       '--forbid <path>',
       'Add an access rule that forbids reading this path and the data below it (repeatable)',
       collectPaths,
-    );
+    )
+    .option(...EXPOSE);
 }
 
 function collectPaths(path: string, others: readonly string[] = []): string[] {

@@ -146,7 +146,10 @@ function withAdvice<T>(name: string, asking: Promise<T>, session: ManageSession)
     const status = statusOf(error);
     if (!(error instanceof Error) || (status !== 404 && status !== 409)) throw error;
     const message = printable(
-      refusalText(error, { takeOver: 'release the address first, or reassign it with --take-over' }),
+      refusalText(error, {
+        takeOver: 'release the address first, or reassign it with --take-over',
+        exposeTenant: 'to allow that, use metadctl host add with --expose',
+      }),
     );
     const label = status === 404 ? await describeLabel(name, session) : null;
     throw new CommandError(

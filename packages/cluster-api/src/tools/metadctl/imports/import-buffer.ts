@@ -10,6 +10,7 @@ import {
   suspectOfRule,
 } from '@metad/metad-api/internal';
 import { z } from 'zod';
+import { withDerivedRules } from '../../shared/derived-rules.ts';
 import { branchesAbove } from '../../shared/files/tree.ts';
 import { DesiredState } from '../desired-state/desired-state.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -119,7 +120,8 @@ export class ImportBuffer {
         ...(rules ?? []).map(suspectOfRule),
         ...[...mapping.values()].map((target) => findSuspect(target, 'target')),
       ].filter((suspect) => suspect !== null);
-      this.#desired.isLiteral ||= suspects.length > 0;
+      const isOverridden = rules !== null && withDerivedRules(rules).length > rules.length;
+      this.#desired.isLiteral ||= suspects.length > 0 || isOverridden;
       for (const suspect of suspects)
         if (!data.values.has(suspect.stem) && !data.branches.has(suspect.stem))
           this.note(

@@ -76,7 +76,7 @@ function setCommand(options: ProgramOptions): Command {
     )
     .option(
       '--tenant <name>',
-      'Tenant that owns the profile, or "" for no tenant. Assigning the profile to another tenant\'s host causes a warning',
+      'Tenant that owns the profile, or "" for no tenant. A host of another tenant gets the profile only with --expose',
     )
     .option(...TAKE_DATA)
     .addHelpText('after', SET_NOTES)

@@ -27,8 +27,10 @@ export interface WritePlan {
   readonly document?: Document;
   /** Warnings about input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
-  /** If true, rules and mapping targets are stored even if they look misspelled. */
+  /** If true, rules and mapping targets are stored even if they look misspelled or overridden. */
   readonly isLiteral?: boolean;
+  /** If true, the write may let a machine read a host or a profile of another tenant. */
+  readonly exposes?: boolean;
   /** If true, the response describes what the write would do, and nothing is written. */
   readonly isPreview?: boolean;
 }
@@ -40,6 +42,7 @@ export type WriteRequest = Pick<
 
 /** A write that its sender is allowed to make. */
 export interface WriteToReview {
+  readonly plan: WritePlan;
   readonly operations: Operations;
   /** The warnings that the route has found. */
   readonly warnings: readonly string[];

@@ -139,7 +139,7 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const warnings = plan.warnings ?? [];
   const reviewed =
     parts.reviewWrite && isAdministrative(operations)
-      ? await parts.reviewWrite({ operations, warnings, identity, mayReadRules })
+      ? await parts.reviewWrite({ plan, operations, warnings, identity, mayReadRules })
       : ok({ operations, review: () => Promise.resolve(warnings) });
   if (reviewed.type === 'problem') return reviewed.problem;
 

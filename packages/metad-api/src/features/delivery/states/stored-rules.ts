@@ -3,6 +3,7 @@ import type { StateView } from '@metad/kv-store/internal';
 import { describeSuspect, isInUse, suspectOfRule } from '../../../core/manage/commands/suspect-paths.ts';
 import type { Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
+import { describeLosingRule, findLosingRules } from '../../isolation/losing-rules.ts';
 
 const MAX_LISTED = 10;
 const PAGE_OWNERS = 64;
@@ -18,7 +19,7 @@ function rangesAfter(view: StateView, after: string | undefined): Page {
   return names.map((name) => [name, view.registry().range(name)?.rules ?? []]);
 }
 
-/** Describes the first stored rules that a write would refuse as misspelled. Each path is listed once, with its first owner. */
+/** Describes the first stored rules that a write would refuse as misspelled or overridden. Each path is listed once, with its first owner. */
 export function* findMisspelledRules(feed: ChangeFeed): Steps<string[]> {
   const found = new Map<string, string>();
   for (const pageAfter of [clientsAfter, rangesAfter]) {
@@ -30,6 +31,8 @@ export function* findMisspelledRules(feed: ChangeFeed): Steps<string[]> {
           for (const suspect of rules.map(suspectOfRule))
             if (suspect !== null && !found.has(suspect.path) && !isInUse(view, suspect))
               found.set(suspect.path, `in a rule of ${owner}, ${describeSuspect(suspect)}`);
+        for (const losing of findLosingRules(page))
+          if (!found.has(losing.forbidden)) found.set(losing.forbidden, describeLosingRule(losing));
         return page[PAGE_OWNERS - 1]?.[0];
       });
       yield;

@@ -24,7 +24,6 @@ test.for<[profile: object, network: object, warning: RegExp]>([
   [{ ...having('user-data', 'ntp:'), merge: true }, { enroll: ['base', 'web'] }, /"lan" loses "ntp"/],
   [{ ...having('user-data', 'packages: null\nruncmd:'), merge: true }, CHOICE, /^$/],
   [having('vendor-data', 'ntp: {servers: [b]}'), CHOICE, /loses "ntp.servers"/],
-  [{ tenant: 'red' }, { ...CHOICE, tenant: 'blue' }, /can read the profile "web" of the tenant "red"/],
   [
     { tenant: 'red', ...having('vendor-data', 'ntp:\n  pools: [b]\nx: |\n  packages: [b]') },
     { ...CHOICE, tenant: 'red' },
@@ -49,6 +48,14 @@ test.for<[profile: object, network: object, warning: RegExp]>([
     expect(await warningsOf('POST', '/v1/undo', { version: versionOf(await mend()) })).toMatch(warning);
   },
 );
+
+test('giving an offered profile to another tenant warns', async () => {
+  const cluster = new GatewayCluster();
+  for (const name of ['base', 'web']) await cluster.manage('PUT', `/v1/profiles/${name}`, {});
+  await cluster.manage('PUT', '/v1/networks/lan', { ...CHOICE, tenant: 'blue' });
+  const { headers } = await cluster.manage('PUT', '/v1/profiles/web', { tenant: 'red' });
+  expect(headers.get(WARNING_HEADER)).toMatch(/can read the profile ."web." of the tenant ."red/);
+});
 
 test.for(['', ' \n'])('giving a profile the user-data %j warns', async (text) => {
   const cluster = new GatewayCluster();

@@ -254,7 +254,7 @@ test('no write sets or removes the mark of an enrolled host', async () => {
   expect((await cluster.hosts()).map((host) => host.enrolled?.vm)).toEqual([undefined, 'guest1']);
 });
 
-test("a network's profiles must exist, and one of a tenant gets a warning", async () => {
+test("a network's profiles must exist, and one of another tenant is refused", async () => {
   const cluster = await EnrollingCluster.open();
   const answerTo = async (method: string, path: string, body?: object) => {
     const response = await cluster.manage(method, path, body);
@@ -266,5 +266,5 @@ test("a network's profiles must exist, and one of a tenant gets a warning", asyn
   expect(await answerTo('DELETE', '/v1/profiles/web')).toMatch(/^409 .*the network red enrolls VMs with/);
   await cluster.write('PUT', '/v1/profiles/shop', { tenant: 'shop' });
   expect(await set({ enrollChoices: ['web'] })).not.toContain('tenant');
-  expect(await set({ enrollChoices: ['shop'] })).toMatch(/^200 .*any new VM in .*red.* of the tenant .*shop/);
+  expect(await set({ enrollChoices: ['shop'] })).toMatch(/^409 .*any new VM in .*red.* of the tenant .*shop/);
 });

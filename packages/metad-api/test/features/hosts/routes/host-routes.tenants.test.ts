@@ -94,7 +94,7 @@ test('neither takeOver nor a host that a mapping has created gets around the che
   await must('PUT /v1/hosts/db', { addresses: ['10.0.0.1'], tenant: 'red', data: { password: 'of red' } });
   await refused(409, /belongs to the tenant/, 'PATCH /v1/hosts/db', { tenant: 'blue', takeOver: true });
   const mapping = { put: '/v1/mapping/10.0.0.2', value: { node: '/nodes/db' } };
-  await must('POST /v1/batch', { do: [{ delete: '/v1/hosts/db' }, mapping] });
+  await must('POST /v1/batch', { do: [{ delete: '/v1/hosts/db' }, mapping], expose: true });
   await refused(409, /still has the data/, 'PATCH /v1/hosts/db', { tenant: 'blue' });
 });
 

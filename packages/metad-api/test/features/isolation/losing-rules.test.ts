@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { hostNode } from '../../support/host-calls.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 
 const rulesOf = (...texts: readonly string[]) =>
@@ -9,18 +10,35 @@ async function warningsFor(port: ManagePort, line: string, body: unknown): Promi
   return JSON.parse((await port.must(line, body)).headers.get('x-metad-warning') ?? '[]');
 }
 
-test('each write of rules warns of a forbidding rule that loses', async () => {
-  const port = ManagePort.open();
-  for (const [line, body, owner] of [
-    ['PUT /v1/rule', { '::1': LOSING }, '::1'],
+const CAUSE =
+  'can read "/roles/web/secret": the rule that forbids "/roles/*/secret" is overridden by the rule that allows "/roles/web"';
+
+test('a forbidding rule that loses is refused, except by the original route and in a literal batch', async () => {
+  const { node, must, refused, get } = hostNode();
+  await must('PUT /v1/hosts/w', { addresses: ['::2'] });
+  const version = node.replica.version();
+  const batch = {
+    do: [
+      { put: '/v1/data/a', value: 'b' },
+      { put: '/v1/rule', value: { '::3': LOSING } },
+    ],
+  };
+  for (const [line, body, start] of [
     ['PUT /v1/hosts/w', { addresses: ['::2'], rules: LOSING }, 'w'],
     ['PATCH /v1/hosts/w', { rules: LOSING }, 'w'],
     ['PUT /v1/ranges/::/0', { mapping: {}, rules: LOSING }, '::/0'],
-    ['POST /v1/batch', { do: [{ put: '/v1/rule', value: { '::3': LOSING, '::4': LOSING } }] }, '::3'],
+    ['POST /v1/batch', batch, 'do.1.: .* ::3'],
+    ['POST /v1/batch-preview', batch, '::3'],
   ] as const)
-    expect(await warningsFor(port, line, body), line).toEqual([
-      `${owner} can read "/roles/web/secret": the rule that forbids "/roles/*/secret" is overridden by the rule that allows "/roles/web", because an exact name takes precedence over "*"; add a rule that forbids the readable path`,
-    ]);
+    await refused(400, new RegExp(`${start} ${CAUSE.replace('*', '.')}`), line, body);
+  expect(node.replica.version()).toBe(version);
+  for (const mode of ['+', '-'])
+    await must('PATCH /v1/hosts/w', { rules: [...LOSING, ...rulesOf(`${mode}/roles/web/secret`)] });
+  await must('POST /v1/batch', { ...batch, literal: true });
+  expect((await get('/v1/guests')).misspelledRules).toEqual([expect.stringContaining(`::3 ${CAUSE}`)]);
+  expect(await warningsFor(ManagePort.open(), 'PUT /v1/rule', { '::1': LOSING })).toEqual([
+    expect.stringContaining(`::1 ${CAUSE}`),
+  ]);
 });
 
 test.for([
