@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { logIndex, type Membership, term } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { ChecksumWriter } from './apply/checksums/row-checksums.ts';
+import { ChecksumWriter } from './apply/checksums/checksum-writer.ts';
 import { HISTORY_LIMITS, HistoryTable } from './apply/history/history-table.ts';
 import {
   decodePosition,

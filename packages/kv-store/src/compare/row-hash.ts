@@ -1,6 +1,6 @@
 import { createHash, type Hash, hash } from 'node:crypto';
 import Database from 'better-sqlite3';
-import { findChecksumFaults } from '../apply/checksums/row-checksums.ts';
+import { findChecksumFaults } from '../apply/checksums/checksum-faults.ts';
 import {
   checksumOfPosition,
   decodePosition,

@@ -1,6 +1,10 @@
 import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
-import { type ChecksumFault, findChecksumFaults, resetChecksums } from '../apply/checksums/row-checksums.ts';
+import {
+  type ChecksumFault,
+  findChecksumFaults,
+  resetChecksums,
+} from '../apply/checksums/checksum-faults.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';

@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
+import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { type FileFormat, findPageDamage } from '../files/database.ts';
 import { setPragmas } from '../files/pragmas.ts';

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync, writeSync } from 'node:fs';
 import type { SnapshotMeta } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
+import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
 import {
   checkKnownLevel,
   decodePosition,

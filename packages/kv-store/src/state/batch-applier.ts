@@ -1,6 +1,6 @@
 import type { Entry } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { ChecksumWriter } from '../apply/checksums/row-checksums.ts';
+import { ChecksumWriter } from '../apply/checksums/checksum-writer.ts';
 import { CommandApplier, type StateLimits } from '../apply/command-applier.ts';
 import type { AppliedBatch, Change, OwnerChanges } from '../apply/tables/change.ts';
 import {

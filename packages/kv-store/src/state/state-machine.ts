@@ -10,7 +10,7 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { findChecksumDamage } from '../apply/checksums/row-checksums.ts';
+import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
 import { STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
 import { checkKnownLevel, UPGRADE_ADVICE } from '../apply/tables/position.ts';

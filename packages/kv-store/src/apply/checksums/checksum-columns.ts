@@ -60,3 +60,7 @@ export function addChecksumColumns(db: Database.Database): void {
   db.exec(`ALTER TABLE main.state ADD COLUMN checksum_total INTEGER NOT NULL DEFAULT 0;
     ALTER TABLE main.state ADD COLUMN checksum_next TEXT`);
 }
+
+export function nextToMigrate(db: Database.Database, schema = 'main'): string | null {
+  return db.prepare<[], string | null>(`SELECT checksum_next FROM ${schema}.state`).pluck().get() ?? null;
+}

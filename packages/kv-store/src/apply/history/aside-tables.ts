@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { subtractChecksums } from '../checksums/row-checksums.ts';
+import { subtractChecksums } from '../checksums/checksum-writer.ts';
 
 // An aside table, such as `kept_data_42`, has the rows that one very large deletion removed from a tree. It stands in
 // for rows of the table `kept`, which has the old values that an undo restores. LargeEdits creates an aside table and

@@ -2,7 +2,7 @@ import type Database from 'better-sqlite3';
 import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { subtractChecksums, withPlainTable } from '../checksums/row-checksums.ts';
+import { subtractChecksums, withPlainTable } from '../checksums/checksum-writer.ts';
 import { asideTable, asideTables, dropAside } from '../history/aside-tables.ts';
 import type { KeptWriter } from '../history/kept-values.ts';
 import { createTreeTable } from './state-schema.ts';

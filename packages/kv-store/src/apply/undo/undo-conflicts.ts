@@ -14,7 +14,7 @@ import {
 import { type Grant, type HostConflict, targetsOf } from '../../commands/registry.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { withPlainTable } from '../checksums/row-checksums.ts';
+import { withPlainTable } from '../checksums/checksum-writer.ts';
 import { asideTables } from '../history/aside-tables.ts';
 import type { Position } from '../tables/position.ts';
 import { decodeRules } from '../tables/rule-table.ts';
