@@ -177,6 +177,19 @@ export class Store {
   }
 
   /**
+   * See `RepairRecord.lacksRows`.
+   * @internal
+   */
+  get lacksRows(): boolean {
+    return this.log.repairRecord.lacksRows ?? false;
+  }
+
+  /** @internal */
+  setLacksRows(lacksRows: boolean): void {
+    if (lacksRows !== this.lacksRows) this.#saveDurably({ lacksRows });
+  }
+
+  /**
    * See `RepairRecord.owesRenewal`.
    * @internal
    */

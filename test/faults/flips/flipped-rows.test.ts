@@ -257,6 +257,14 @@ describe(`a single node, seed ${SEED}`, () => {
     expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt.*\n.*"A corrupt state"/m);
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
 
+    await cluster.launch(1, ...FLAGS);
+    const afterRestart = await waitUntil(
+      () => cluster.metadata(1, '/self', GUEST).catch(() => false as const),
+      'the metadata port to open',
+    );
+    expect([afterRestart.status, afterRestart.headers['x-metad-error']]).toEqual([503, 'damaged']);
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+
     const salvaged = join(cluster.scratch('salvage-of-lost-row'), 'salvaged.backup');
     expect(await metadctlOk('backup', salvaged, '--from-state', file, '--salvage')).toContain(
       'may be missing',
@@ -264,8 +272,8 @@ describe(`a single node, seed ${SEED}`, () => {
     for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
     copyFileSync(salvaged, file);
     await cluster.start(1, ...FLAGS);
-    expect((await run('check', 'data')).code).toBe(0);
     expect(json(await cluster.metadata(1, '/self/site/late', '10.1.0.2'))).toBe('write');
+    expect((await run('check', 'data')).code).toBe(0);
   });
 
   test('a consistency check, a backup and verify find a lost row', async () => {

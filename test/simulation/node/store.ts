@@ -97,6 +97,12 @@ export class VirtualStore implements NodeStore {
     // The simulation keeps no replaced state.
   }
 
+  readonly lacksRows = false;
+
+  setLacksRows(): void {
+    // The simulation has no checksums of rows.
+  }
+
   rememberMembership(): void {
     const { disk } = this.#options;
     if (this.damage === null && disk.state.applied.index > disk.record.remembered.applied.index)

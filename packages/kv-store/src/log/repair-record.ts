@@ -39,6 +39,8 @@ export interface RepairRecord {
   readonly unconfirmedCopyOf: NodeId | null;
   /** Whether this state differs from another node's state, and it is undecided which is correct. Absent means false. */
   readonly isDisputed?: boolean;
+  /** Whether a consistency check found that rows of this state may be missing. Absent means false. */
+  readonly lacksRows?: boolean;
   /**
    * Whether clients may have wrong values from some node, and the new version that makes them read again may not be
    * committed yet. Absent means false.

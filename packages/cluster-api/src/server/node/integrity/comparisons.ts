@@ -35,7 +35,10 @@ export interface ComparisonsOptions {
     Node,
     'id' | 'state' | 'status' | 'propose' | 'onApplied' | 'onState' | 'isStopped' | 'fail' | 'setLacksRows'
   >;
-  readonly store: Pick<Store, 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf' | 'setDisputed'> & {
+  readonly store: Pick<
+    Store,
+    'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf' | 'setDisputed' | 'lacksRows' | 'setLacksRows'
+  > & {
     readonly state: Pick<StateMachine, 'applied' | 'membership' | 'featureLevel' | 'beforeComparison'>;
   };
   readonly hasher: Pick<RowHasher, 'prepare' | 'begin' | 'stop'>;
@@ -141,6 +144,7 @@ export class Comparisons {
   }
 
   start(): void {
+    this.#setLacksRows(this.#options.store.lacksRows);
     this.#ticker = this.#options.runtime.every(TICK_MS, () => this.#tick());
   }
 
@@ -259,7 +263,7 @@ export class Comparisons {
     const { runtime, hasher } = this.#options;
     this.#round = null;
     this.#decided = null;
-    if (this.#options.node.state.lacksRows) this.#options.node.setLacksRows(false);
+    this.#setLacksRows(false);
     this.#schedule.noteUnchecked(runtime.now());
     void hasher.stop();
     if (this.#options.node.state.damage !== null)
@@ -304,7 +308,7 @@ export class Comparisons {
     const { index, startedAt } = round.start;
     this.#corruption = found?.type === 'damaged' ? found.reason : null;
     this.#lacksRows = found?.type === 'damaged' && !found.hasAllRows;
-    if (found?.type === 'hashed' && node.state.lacksRows) node.setLacksRows(false);
+    if (found?.type === 'hashed') this.#setLacksRows(false);
     const hash = found?.type === 'hashed' ? found.hash : CORRUPT;
     round.add(node.id, this.#report(index, found === null ? ABSENT : hash), runtime.now());
     metrics.comparisonSeconds.set((runtime.now() - startedAt) / 1000);
@@ -353,12 +357,20 @@ export class Comparisons {
   }
 
   #noteDispute(round: Round): void {
-    const { node, store, onCorrupt } = this.#options;
+    const { store, onCorrupt } = this.#options;
     store.setDisputed(true);
-    if (this.#lacksRows) node.setLacksRows(true);
+    if (this.#lacksRows) this.#setLacksRows(true);
     // If the integrity check fails on all voters, the check itself may be wrong, and must not set all states aside.
     if (this.#corruption !== null && round.hasWholeVoter)
       onCorrupt(`its state database is corrupt (${this.#corruption})`, round);
+  }
+
+  /** The finding is stored, so that a restart does not serve guests from the same rows again. */
+  #setLacksRows(lacksRows: boolean): void {
+    const { node, store } = this.#options;
+    if (lacksRows === (node.state.lacksRows ?? false)) return;
+    node.setLacksRows(lacksRows);
+    store.setLacksRows(lacksRows);
   }
 
   #answer(waiter: Waiter, round: Round | null): void {
@@ -380,7 +392,12 @@ export class Comparisons {
       ...(trusted !== null && { trusted }),
       ...(this.#corruption && { corruption: this.#corruption }),
     };
-    if (result === 'disputed')
+    if (result === 'disputed' && this.#corruption !== null && !round.hasWholeVoter)
+      logger.error(
+        fields,
+        'the state database of this node is corrupt, and no voter can repair it: see "A corrupt state" (docs/operations/incidents.md)',
+      );
+    else if (result === 'disputed')
       logger.error(
         fields,
         `the consistency check found differences, and no majority confirms the data of ${those('disputed')}: ${DISPUTE_ADVICE}`,

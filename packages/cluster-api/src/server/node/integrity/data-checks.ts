@@ -97,12 +97,15 @@ export class DataChecks {
 
   /** Call it before the node starts. */
   start(): void {
-    this.comparisons.start();
-    this.repair.start();
+    const { store } = this.#options;
     // An operator has replaced a corrupt state by a salvaged copy. Guests may still have wrong values from the corrupt
     // state, so they need a new version.
-    const { store } = this.#options;
-    if (store.state.wasSnapshot) store.setOwesRenewal(true);
+    if (store.state.wasSnapshot) {
+      store.setOwesRenewal(true);
+      store.setLacksRows(false);
+    }
+    this.comparisons.start();
+    this.repair.start();
     this.#renewal.resume();
   }
 

@@ -76,7 +76,7 @@ class FakeNode {
     this.comparisons = new Comparisons({
       runtime: SYSTEM_RUNTIME,
       node,
-      store: { state: this.state, unconfirmedCopyOf: null, setDisputed: () => undefined },
+      store: { state: this.state, unconfirmedCopyOf: null, lacksRows: false, setDisputed: () => undefined },
       hasher: {
         prepare: async () => undefined,
         stop: async () => undefined,
