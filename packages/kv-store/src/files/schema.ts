@@ -56,6 +56,31 @@ export function ownDefinitions(db: Database.Database, format: Schema, schema = '
 }
 
 /**
+ * Adds a column without constraints to each table, in constant time. `ALTER TABLE` would verify all rows of a STRICT
+ * table. So it runs on an empty copy of the table, whose definition then replaces the stored one, as SQLite documents for
+ * changes that leave the rows as they are. Must run inside a transaction if `db` is a file.
+ */
+export function addNullColumn(db: Database.Database, tables: readonly string[], column: string): void {
+  const definitionIn = (one: Database.Database, table: string) =>
+    String(one.prepare('SELECT sql FROM main.sqlite_schema WHERE name = ?').pluck().get(table));
+  const model = new Database(':memory:');
+  try {
+    db.unsafeMode(true).pragma('writable_schema = ON');
+    const save = db.prepare('UPDATE main.sqlite_schema SET sql = ? WHERE name = ?');
+    for (const table of tables) {
+      model.prepare(definitionIn(db, table)).run();
+      model.exec(`ALTER TABLE ${table} ADD COLUMN ${column}`);
+      save.run(definitionIn(model, table), table);
+    }
+    db.pragma(`schema_version = ${Number(db.pragma('schema_version', { simple: true })) + 1}`);
+  } finally {
+    db.pragma('writable_schema = RESET');
+    db.unsafeMode(false);
+    model.close();
+  }
+}
+
+/**
  * Describes how a schema differs from the expected definitions, or returns null if it is intact. The description quotes
  * nothing from the file.
  */

@@ -17,7 +17,6 @@ import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
 import { WRITE_FORMAT } from '../commands/command-table.ts';
 import { REATTACH_LEVEL, ROW_CHECKSUMS_LEVEL, STANDALONE_LEVEL } from '../commands/feature-level.ts';
-import { DatabaseSize } from '../files/database-size.ts';
 import { readCommand } from './entry-command.ts';
 import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
 
@@ -97,10 +96,6 @@ export class BatchApplier {
     if (entry.payload.type === 'command' && isSlowToDecode(entry.payload.data)) return [null, Infinity];
     const command = readCommand(entry, before, this.#file);
     if (command?.type === 'compareRows' && this.#pausesAtComparison()) return [command, Infinity];
-    if (command?.type === 'setFeatureLevel' && this.#needsChecksums(command.level)) {
-      const { usedBytes } = new DatabaseSize(this.#file, this.#db);
-      if (usedBytes > this.#limits.large.bytes) return [command, Infinity];
-    }
     return [command, command === null ? 0 : this.#commands.rowsOf(command, before)];
   }
 
@@ -133,14 +128,10 @@ export class BatchApplier {
     if (position.membership === this.#position.membership)
       this.#saveProgress.run(...encodeProgress(position));
     else this.#savePosition.run(...encodePosition(position));
-    if (this.#needsChecksums(position.featureLevel)) this.#checksums.enable();
+    if (position.featureLevel >= ROW_CHECKSUMS_LEVEL && !this.#checksums.isEnabled) this.#checksums.enable();
     const { applied } = position;
     const batch = { applied, version: position.version, changes, ...(owners.length > 0 && { owners }) };
     return [position, { batch, results }];
-  }
-
-  #needsChecksums(featureLevel: number): boolean {
-    return featureLevel >= ROW_CHECKSUMS_LEVEL && !this.#checksums.isEnabled;
   }
 
   #applyWithoutCommand({ payload }: Entry, before: Position): Effect {

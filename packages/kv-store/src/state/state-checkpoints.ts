@@ -90,6 +90,12 @@ export class StateCheckpoints {
     return this.#stall?.isLong ? this.#walBytes : 0;
   }
 
+  /** Whether the checkpoints do not keep up with the writes, because of a reader or a slow disk. */
+  get isBehind(): boolean {
+    const { pages, copiedPages } = this.#checkpoints;
+    return pages - copiedPages > 2 * MAX_STATE_WAL_PAGES;
+  }
+
   /** Whether the worker may hold the write lock. */
   get isTruncating(): boolean {
     return this.#task === 'truncate' || this.#task === 'shorten';

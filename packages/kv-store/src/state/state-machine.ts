@@ -336,11 +336,12 @@ export class StateMachine {
 
   /**
    * Adds checksums to a few of the rows that were written below `ROW_CHECKSUMS_LEVEL`. Returns false if no row needs
-   * one, if the disk is full, or if another connection is writing.
+   * one, if the disk is full, or if another connection is writing. It also waits while a reader blocks the checkpoints,
+   * because the write-ahead log would otherwise grow to the size of the state.
    * @internal
    */
   migrateChecksums(): boolean {
-    if (this.#largeJobs.isRunning) return false;
+    if (this.#largeJobs.isRunning || this.checkpoints.isBehind) return false;
     try {
       if (!this.#error.attempt(() => this.#batches.migrateChecksums())) return false;
     } catch (error) {

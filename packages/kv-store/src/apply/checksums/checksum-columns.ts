@@ -1,4 +1,5 @@
 import type Database from 'better-sqlite3';
+import { addNullColumn } from '../../files/schema.ts';
 
 /**
  * The key of each table, and the other columns that the checksum of a row covers: see row-checksums.ts. The names and
@@ -49,14 +50,15 @@ export function hasChecksums(db: Database.Database, schema = 'main'): boolean {
   return db.prepare(checksumsQuery(schema)).get() !== undefined;
 }
 
-export const CHECKSUM_COLUMN = 'ADD COLUMN checksum INTEGER';
+export const CHECKSUM_COLUMN = 'checksum INTEGER';
 
 /**
  * `checksum_total` is the sum of all checksums. `checksum_next` is NULL once all rows have a checksum. Until then, it
  * is a JSON list of the table and the key after which the migration continues.
  */
 export function addChecksumColumns(db: Database.Database): void {
-  for (const { name } of checksummedTables(db)) db.exec(`ALTER TABLE main.${name} ${CHECKSUM_COLUMN}`);
+  const tables = checksummedTables(db).map(({ name }) => name);
+  addNullColumn(db, tables, CHECKSUM_COLUMN);
   db.exec(`ALTER TABLE main.state ADD COLUMN checksum_total INTEGER NOT NULL DEFAULT 0;
     ALTER TABLE main.state ADD COLUMN checksum_next TEXT`);
 }

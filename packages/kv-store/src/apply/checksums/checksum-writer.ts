@@ -82,7 +82,7 @@ export class ChecksumWriter {
     return result;
   }
 
-  /** Adds the columns, for which SQLite reads the whole file, and runs the first step of the migration. */
+  /** Adds the columns, and runs the first step of the migration. */
   enable(): void {
     addChecksumColumns(this.#db);
     this.#db.prepare('UPDATE main.state SET checksum_next = ?').run(FIRST_ROW);

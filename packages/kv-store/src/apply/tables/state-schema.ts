@@ -99,7 +99,7 @@ const REGISTRY_TABLE = `
 /** Creates an empty table with the same columns as the state's other trees. */
 export function createTreeTable(db: Database.Database, tree: TreeName, name: string = tree): void {
   db.exec(treeTable(tree, name));
-  if (hasChecksums(db)) db.exec(`ALTER TABLE main.${name} ${CHECKSUM_COLUMN}`);
+  if (hasChecksums(db)) db.exec(`ALTER TABLE main.${name} ADD COLUMN ${CHECKSUM_COLUMN}`);
 }
 
 /**

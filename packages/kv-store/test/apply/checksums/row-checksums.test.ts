@@ -1,4 +1,4 @@
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
@@ -332,9 +332,34 @@ describe('the migration', () => {
     expect(hashOf(wrong)).not.toBe(hashOf(right));
   });
 
-  test('begins in a worker thread if the state is large, and open connections then verify', async () => {
+  test('does not read the existing rows when it begins', () => {
     const file = oldState();
-    const state = open(file, { ...STATE_LIMITS, large: { ...STATE_LIMITS.large, bytes: 100_000 } });
+    const state = open(file);
+    edit(file, "PRAGMA ignore_check_constraints = ON; UPDATE data SET hidden = 2 WHERE path = '/a/999'");
+    // `ALTER TABLE` would find this row, which is the last one, and fail.
+    applyCommands(state, RAISE);
+    expect(waiting(file)).toBe(2500);
+  });
+
+  test('waits while a reader blocks the checkpoints', () => {
+    const large = Array.from({ length: 60 }, (_, i) => put(`/${i}`, 'x'.repeat(1_000_000)));
+    const file = stateWith(BEFORE, ...large, RAISE);
+    const state = open(file);
+    withDatabase(file, (db) => {
+      db.exec('BEGIN; SELECT 1 FROM state');
+      while (state.migrateChecksums());
+      expect(statSync(`${file}-wal`).size).toBeLessThan(40_000_000);
+      expect(waiting(file)).toBeGreaterThan(0);
+    });
+    state.moveLog();
+    while (state.migrateChecksums());
+    expect(waiting(file)).toBe(0);
+  });
+
+  test('can begin in a worker thread, and open connections then verify', async () => {
+    const mappings = Array.from({ length: 3000 }, (_, i) => [`/10.0.${i >> 8}.${i & 255}/a`, '/a'] as const);
+    const file = stateWith(BEFORE, branch('/a', 3500), { type: 'merge', tree: 'mapping', leaves: mappings });
+    const state = open(file, STATE_LIMITS);
     const reader = StateDatabase.open(file);
     onTestFinished(() => reader.close());
     const read = () => reader.read((view) => view.value('data', '/a/0'));
