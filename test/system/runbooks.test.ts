@@ -137,8 +137,8 @@ describe('the runbooks', () => {
     await onNode('sed -i /election_timeout/d /etc/metad/metad.yaml');
   });
 
-  test('All nodes were rolled back', async () => {
-    await follow('backup-and-restore.md', '## All nodes were rolled back');
+  test('Restore a new backup', async () => {
+    await operate('metadctl backup metad.backup --force');
     await follow('backup-and-restore.md', '## Restore');
     await operate('metadctl confirm-restore --yes');
   });

@@ -1,4 +1,5 @@
-import { VERSION_STEP } from '@metad/kv-store/internal';
+import { version as versionOf } from '@metad/kv-store';
+import { MIN_SKIP, SkippedVersions } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
 import { WARNING_HEADER } from '../../packages/metad-api/src/core/http/headers.ts';
@@ -53,8 +54,10 @@ async function openSite() {
   const restore = async (backup: Uint8Array) => {
     const copy = new InProcessReplica(backup);
     const db = new Database(copy.file);
-    const version = (Math.floor(cluster.replica.version() / VERSION_STEP) + 1) * VERSION_STEP;
+    const version = versionOf(cluster.replica.version() + MIN_SKIP);
     db.prepare('UPDATE state SET version = ?').run(version);
+    const skipped = JSON.stringify(new SkippedVersions(version));
+    db.prepare("INSERT OR REPLACE INTO settings (name, value) VALUES ('versions/skipped', ?)").run(skipped);
     db.close();
     acceptEdits(copy.file);
     cluster.replaceState(copy.stored());

@@ -5,9 +5,9 @@
  * @module
  */
 
-export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export { KEPT_LIMITS } from './apply/history/kept-values.ts';
+export { MIN_SKIP, SkippedVersions } from './apply/history/skipped-versions.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export {
   DEFAULT_ENROLL_LIMIT,
@@ -41,6 +41,7 @@ export {
 } from './apply/settings/rejoin-records.ts';
 export type { OwnerChanges } from './apply/tables/change.ts';
 export { decodeRules } from './apply/tables/rule-table.ts';
+export { REPAIR_AUTHOR } from './apply/version-jumps.ts';
 export * from './commands/admin.ts';
 export { type ChangeKind, isUndo } from './commands/command.ts';
 export {
@@ -64,6 +65,7 @@ export {
   MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
   MIN_FEATURE_LEVEL,
+  SKIPPED_VERSIONS_LEVEL,
   STRICT_WRITES_LEVEL,
   TENANT_DATA_LEVEL,
 } from './commands/feature-level.ts';
@@ -81,7 +83,6 @@ export {
 export * from './commands/profile.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
-export { VERSION_STEP } from './commands/version.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';

@@ -4,6 +4,7 @@ import { logIndex, type Membership, term } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { ChecksumWriter } from './apply/checksums/checksum-writer.ts';
 import { HISTORY_LIMITS, HistoryTable } from './apply/history/history-table.ts';
+import { SKIPPED_SETTING, SkippedVersions, versionAfterSkip } from './apply/history/skipped-versions.ts';
 import {
   decodePosition,
   encodePosition,
@@ -15,7 +16,7 @@ import {
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/tables/state-schema.ts';
 import { convertLayout } from './apply/tables/table-layout.ts';
 import type { Setting } from './commands/state-content.ts';
-import { VERSION_STEP, type Version, version } from './commands/version.ts';
+import type { Version } from './commands/version.ts';
 import { RESTORED_GENERATION, stateFileName } from './data-directory.ts';
 import { openForWriting } from './files/database.ts';
 import {
@@ -51,11 +52,6 @@ export interface RestorePlan {
 
 /** Files of a node in its data directory, complete or not. */
 const NODE_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$|last-stop\.json$)/;
-
-/** The first version of a restored state. `before` is the version of the backup. */
-export function versionAfterRestore(before: Version): Version {
-  return version((Math.floor(before / VERSION_STEP) + 1) * VERSION_STEP);
-}
 
 /**
  * Creates a data directory for the first node of a new cluster, with the rows of a backup. Blocks the thread. The log's
@@ -160,7 +156,11 @@ function resetPosition(db: Database.Database, plan: RestorePlan): Position {
     );
   const before = decoding(backup, () => decodePosition(row), 'use another backup');
   const applied = { term: term(1), leader: identity.node, index: logIndex(1) };
-  const next = versionAfterRestore(version(Math.max(before.version, afterVersion)));
+  const next = versionAfterSkip({ ...before, version: Math.max(before.version, afterVersion) }, Date.now());
+  db.prepare('INSERT OR REPLACE INTO main.settings (name, value) VALUES (?, ?)').run(
+    SKIPPED_SETTING,
+    JSON.stringify(new SkippedVersions(next)),
+  );
   const history = new HistoryTable(db, HISTORY_LIMITS);
   const lastTrimmedVersion = history.add({
     version: next,

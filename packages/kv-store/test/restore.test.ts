@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { writeOf } from '../src/commands/command.ts';
 import { MAX_FEATURE_LEVEL } from '../src/commands/feature-level.ts';
-import { VERSION_STEP, version } from '../src/commands/version.ts';
-import { restoreBackup, versionAfterRestore } from '../src/restore.ts';
+import { version } from '../src/commands/version.ts';
+import { restoreBackup } from '../src/restore.ts';
 import { verifyBackup } from '../src/snapshots/snapshot-manifest.ts';
 import { Store } from '../src/store.ts';
 import { verifyDataDirectory } from '../src/verify-directory.ts';
@@ -114,7 +114,9 @@ test('a restored cluster has none of the settings, so nobody keeps access', asyn
   const dataDir = join(temporaryDirectory(), 'data');
   restoreBackup({ backup, dataDir, membership: membershipOf(7), identity });
   const after = openStore(dataDir);
-  expect(lookInto(after.stateFile, (view) => view.settings(''))).toEqual([]);
+  expect(lookInto(after.stateFile, (view) => view.settings(''))).toEqual([
+    ['versions/skipped', expect.any(String)],
+  ]);
 });
 
 test('a restored directory starts a new cluster with the same rows and a higher version', async () => {
@@ -124,7 +126,8 @@ test('a restored directory starts a new cluster with the same rows and a higher 
   before.close();
   const dataDir = join(temporaryDirectory(), 'data');
   const restored = restoreBackup({ backup, dataDir, membership: membershipOf(7), identity });
-  expect(restored).toMatchObject({ version: VERSION_STEP, backup: { version: 4 } });
+  expect(restored.backup.version).toBe(4);
+  expect(restored.version).toBeGreaterThan(2 ** 40);
   const store = openStore(dataDir);
   const first = { term: 1, leader: 7, index: 1 };
   expect(store.log.identity()).toEqual(identity);
@@ -137,15 +140,20 @@ test('a restored directory starts a new cluster with the same rows and a higher 
   });
   const { tables, history, ...seen } = dump(store.stateFile);
   const { tables: tablesBefore, history: historyBefore, ...seenBefore } = rows;
-  expect(seen).toEqual({ ...seenBefore, applied: first, version: VERSION_STEP });
-  expect({ ...tables, state: [], history: [] }).toEqual({ ...tablesBefore, state: [], history: [] });
+  expect(seen).toEqual({ ...seenBefore, applied: first, version: restored.version });
+  const replaced = { state: [], history: [], settings: [] };
+  expect({ ...tables, ...replaced }).toEqual({ ...tablesBefore, ...replaced });
   const [marker, ...older] = history;
-  expect(marker).toMatchObject({ version: VERSION_STEP, author: 'restored from a backup', changes: null });
+  expect(marker).toMatchObject({
+    version: restored.version,
+    author: 'restored from a backup',
+    changes: null,
+  });
   expect(older).toEqual(historyBefore);
   writeCommands(store, put('/new', '1'));
-  expect(store.state.version).toBe(VERSION_STEP + 1);
+  expect(store.state.version).toBe(restored.version + 1);
   // Clients may have seen other changes of the old cluster after the backup, so only the new version counts.
-  expect(rowVersion(store.stateFile, '/a/b')).toBe(VERSION_STEP);
+  expect(rowVersion(store.stateFile, '/a/b')).toBe(restored.version);
   expect(verifyBackup(await backupOf(store)).cluster).toBe('new cluster');
 });
 
@@ -194,14 +202,17 @@ test('the partial file of an interrupted restore prevents a new node, but not an
   expect(openStore(used).state.version).toBeGreaterThan(0);
 });
 
-test.each([
-  [0, 1],
-  [4, 1],
-  [VERSION_STEP - 1, 1],
-  [VERSION_STEP, 2],
-  [3 * VERSION_STEP + 12, 4],
-])('a backup of version %i is restored at version step %i', (before, step) => {
-  expect(versionAfterRestore(version(before))).toBe(step * VERSION_STEP);
+test('each restore of one backup starts above the versions of the restore before it', async () => {
+  const backup = await backupOf(filledStore());
+  const restoreAt = (now: number, afterVersion = 0) => {
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(now);
+    onTestFinished(() => clock.mockRestore());
+    const dataDir = join(temporaryDirectory(), 'data');
+    const plan = { backup, dataDir, membership: membershipOf(7), identity };
+    return restoreBackup({ ...plan, afterVersion: version(afterVersion) }).version;
+  };
+  expect([restoreAt(2e12), restoreAt(2e12 + 1000)]).toEqual([2e14, 2e14 + 100_000]);
+  expect(restoreAt(2e12, 3e14)).toBeGreaterThan(3e14);
 });
 
 test('verifying a stopped data directory reads all of it', () => {

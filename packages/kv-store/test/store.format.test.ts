@@ -68,7 +68,8 @@ const write: WriteCommand = {
       command.type !== 'write' &&
       command.type !== 'setFeatureLevel' &&
       command.type !== 'compareRows' &&
-      command.type !== 'renewVersion',
+      command.type !== 'renewVersion' &&
+      command.type !== 'skipVersions',
   ),
 };
 

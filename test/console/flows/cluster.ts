@@ -54,7 +54,7 @@ export function clusterFlows(stage: Stage): void {
     const { tab } = stage;
     await tab.go('#/cluster');
     const overflow = await tab.page.locator('.contact.live').evaluate((line) => {
-      line.lastElementChild?.append('1099511627776');
+      line.lastElementChild?.append('179915000000000');
       const pixels = line.scrollWidth - line.clientWidth;
       line.lastElementChild?.lastChild?.remove();
       return pixels;

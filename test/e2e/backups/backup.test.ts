@@ -204,8 +204,9 @@ describe('metad --restore', () => {
     const answer = await cluster.metadata(2, waiting, CLIENT);
     expect([answer.status, versionOf(answer)]).toEqual([200, restored]);
     const next = cluster.metadata(2, `/self/node/ip?wait=true&prev_version=${restored}`, CLIENT);
-    await cluster.manage(2, 'PUT', '/v1/data/nodes/web/ip', '10.0.0.8');
-    expect(versionOf(await next)).toBe(restored + 1);
+    const written = versionOf(await cluster.manage(2, 'PUT', '/v1/data/nodes/web/ip', '10.0.0.8'));
+    expect(written).toBeGreaterThan(restored);
+    expect(versionOf(await next)).toBe(written);
     expect(json(await next)).toBe('10.0.0.8');
   });
 
@@ -231,17 +232,17 @@ describe('metad --restore', () => {
     await cluster.kill9(2, 3);
   });
 
-  test.for([
-    [0, 2 ** 40],
-    [2 ** 40, 2 * 2 ** 40],
-    [3 * 2 ** 40 + 17, 4 * 2 ** 40],
-    [2 ** 53 - 2 ** 40 - 1, 2 ** 53 - 2 ** 40],
-  ])('with --after_version %i starts at version %i', async ([after, version]) => {
-    const dataDir = join(folder, `after-${after}`);
-    const output = await metadctlOk('restore', file, '--data_dir', dataDir, '--after_version', `${after}`);
-    expect(output).toMatch(new RegExp(`new cluster \\S+ with node 1, at version ${version}\n`));
-    expect(shown(await metadctlOk('verify', dataDir), 'version')).toBe(version);
-  });
+  test.for([0, 3 * 2 ** 40 + 17, 2 ** 52, 2 ** 53 - 2 ** 40 - 1])(
+    'starts above --after_version %i',
+    async (after) => {
+      const dataDir = join(folder, `after-${after}`);
+      const output = await metadctlOk('restore', file, '--data_dir', dataDir, '--after_version', `${after}`);
+      const version = Number(/new cluster \S+ with node 1, at version (\d+)\n/.exec(output)?.[1]);
+      expect(version).toBeGreaterThan(Math.max(after, 2 ** 40));
+      expect(version).toBeLessThan(2 ** 53 - 2 ** 39);
+      expect(shown(await metadctlOk('verify', dataDir), 'version')).toBe(version);
+    },
+  );
 
   test.for(['-1', '1.5', '', `${2 ** 53 - 2 ** 40}`])('refuses --after_version "%s"', async (after) => {
     const flags = ['--data_dir', join(folder, 'refused'), '--after_version', after];

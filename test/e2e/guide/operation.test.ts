@@ -91,8 +91,6 @@ test('The quorum is lost', async () => {
   expect(backup).toContain('no quorum has confirmed this backup');
   await follow('docs/operations/backup-and-restore.md', '## Restore');
   expect(await run('metadctl confirm-restore --yes')).toContain('Confirmed.');
-  expect(await run('metadctl status --wait')).toMatch(
-    / 1099511627776 .*the cluster can lose 1 more voter\n$/s,
-  );
+  expect(await run('metadctl status --wait')).toMatch(/ \d{15} .*the cluster can lose 1 more voter\n$/s);
   expect(await run('metadctl get /roles/web/workers --endpoints https://10.0.0.3:9611')).toBe('4\n');
 });

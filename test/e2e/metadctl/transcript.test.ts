@@ -175,6 +175,7 @@ function normalize(text: string): string {
     .replace(/-\d{8}T\d{6}Z(-v\d+)-[0-9a-f]{8}/g, '-20270131T093000Z$1-9f86d081')
     .replace(/(?<=agrees +)[0-9a-f]{12}\b/g, '9f86d081884c')
     .replace(/(?<=confirmed by nodes )[\d, ]+ and \d+/g, '1 and 2')
+    .replace(/(?<=at version )\d{15}\b/g, '180138780000000')
     .replace(/(?<=at log index )\d+/g, '28')
     .replace(/index \d+ of term \d+, leader \d+/g, 'index 28 of term 2, leader 1')
     .replace(/\b[0-9a-f]{64}\b/g, '9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08')

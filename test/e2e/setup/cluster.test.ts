@@ -190,10 +190,11 @@ test('a single machine needs no SSH to schedule, move, upgrade and restore', SLO
   await site.ok('systemctl start metad-backup');
 
   // The same backup twice must not repeat the versions.
-  for (const times of [1, 2]) {
+  for (let [times, highest] = [0, 2 ** 40]; times < 2; times += 1) {
     await site.ok('metadctl cluster restore first.backup --force --yes --trust-backup');
     const version = Number(/ leader +(\d+)/.exec(await site.ok('metadctl status'))?.[1]);
-    expect(Math.floor(version / 2 ** 40)).toBe(times);
+    expect(version).toBeGreaterThan(highest + 10_000);
+    highest = version;
   }
   await site.expectWorking(['10.0.0.7']);
   // The key of the gateway is newer than the backup.

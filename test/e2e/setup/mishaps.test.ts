@@ -63,7 +63,7 @@ test(
     await expectRefusal(
       site,
       restore,
-      /Node 1 at 10\.0\.0\.1 has version 4, but the backup has only version 3.*--abandon/s,
+      /Node 1 at 10\.0\.0\.1 has version \d{15}, but the backup has only version 3.*--abandon/s,
       2,
     );
     await site.ok('metadctl cluster restore --abandon');

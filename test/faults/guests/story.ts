@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { VERSION_STEP } from '@metad/kv-store/internal';
+import { MIN_SKIP } from '@metad/kv-store/internal';
 import { Random } from '@metad/raft-core/simulation';
 import { EXAMPLES, type ExampleProxy, startProxy } from '../../harness/example-proxy.ts';
 import { type GuestFleet, macOf } from '../../harness/guest-fleet.ts';
@@ -165,7 +165,8 @@ class Story {
     const { site } = this.#stage;
     const backup = await site.backUp();
     const saved = this.history.addresses.map(({ writes }) => ({ writes, text: writes.at(-1)?.text ?? '' }));
-    const version = Math.ceil((await this.#write(this.#residents, 0.5)) / VERSION_STEP) * VERSION_STEP;
+    // The restored cluster starts above this number, which the old cluster never reaches.
+    const version = (await this.#write(this.#residents, 0.5)) + MIN_SKIP;
     await this.#mayLose(() => site.restore(backup));
     for (const { writes, text } of saved) writes.push({ text, version, ackedAt: performance.now() });
     // The new cluster has higher versions, so its owners must count as later ones.

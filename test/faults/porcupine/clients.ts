@@ -24,6 +24,7 @@ export class TreeClients {
   readonly #workload: Workload;
   #clock = 0;
   #newestVersion: number;
+  #versionCount = 0;
 
   constructor(cluster: Cluster, seed: number, firstVersion: number) {
     this.#cluster = cluster;
@@ -49,8 +50,8 @@ export class TreeClients {
   }
 
   async waitForVersions(count: number): Promise<void> {
-    const target = this.#newestVersion + count;
-    await waitUntil(() => this.#newestVersion >= target, `version ${target}`);
+    const target = this.#versionCount + count;
+    await waitUntil(() => this.#versionCount >= target, `${count} more versions`);
   }
 
   /** All attempts with one idempotency key form one operation, which must take effect at most once. Returns whether it got a result. */
@@ -62,6 +63,7 @@ export class TreeClients {
     const record = (output: Output): void => {
       this.history.push({ client, call, return: this.#clock++, label, input, output });
       this.#workload.observe(request, output);
+      if ((output.version ?? 0) > this.#newestVersion) this.#versionCount += 1;
       this.#newestVersion = Math.max(this.#newestVersion, output.version ?? 0);
     };
     let isInDoubt = false;

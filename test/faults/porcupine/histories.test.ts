@@ -7,6 +7,7 @@ import { isLong, SEED } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { Ordinals } from '../../harness/ordinals.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 import { causeFault, type Fault, SLOW_FAULTS } from '../causes/faults.ts';
@@ -59,8 +60,22 @@ async function start(cluster: Cluster): Promise<number> {
   return cluster.version(1);
 }
 
-async function expectLinearizable(firstVersion: number, { history }: TreeClients): Promise<void> {
-  const { result, folder } = await check(firstVersion, history);
+async function expectLinearizable(
+  cluster: Cluster,
+  firstVersion: number,
+  { history }: TreeClients,
+): Promise<void> {
+  const ordinals = new Ordinals();
+  for (const id of cluster.runningIds) ordinals.update(cluster, id);
+  const operations = history.map(({ input, output, ...operation }) => ({
+    ...operation,
+    input: {
+      ...ordinals.in(input),
+      ...(input.conditions && { conditions: input.conditions.map(ordinals.in) }),
+    },
+    output: ordinals.in(output),
+  }));
+  const { result, folder } = await check(firstVersion, operations);
   expect(result, `see ${folder}/visualization.html`).toBe('Ok');
 }
 
@@ -105,7 +120,7 @@ describe('Porcupine', OPTIONS, () => {
           await waitUntil(() => clients.perform(READ_ALL, [id]), `a read at node ${id}`);
       } finally {
         // A violation may be the reason why the scenario has failed.
-        await expectLinearizable(firstVersion, clients);
+        await expectLinearizable(cluster, firstVersion, clients);
       }
       const statuses = clients.history.map(({ output }) => output.status);
       expect(statuses).toEqual(expect.arrayContaining(['ok', 'replayed', 'conditionFailed']));
@@ -129,7 +144,7 @@ describe('Porcupine', OPTIONS, () => {
       network.part(minority, majority);
       const clients = new TreeClients(cluster, SEED, firstVersion);
       await clients.during(majority, () => clients.waitForVersions(VERSIONS_BETWEEN_FAULTS));
-      await expectLinearizable(firstVersion, clients);
+      await expectLinearizable(cluster, firstVersion, clients);
 
       await waitUntil(() => clients.perform(readTree('', '?consistency=local'), minority), 'a local read');
       const { result, folder } = await check(firstVersion, clients.history);

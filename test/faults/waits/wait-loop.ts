@@ -1,6 +1,7 @@
 import { Random } from '@metad/raft-core/simulation';
 import type { Cluster } from '../../harness/cluster.ts';
 import { versionOf } from '../../harness/http.ts';
+import { Ordinals } from '../../harness/ordinals.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { causeFault, type Fault } from '../causes/faults.ts';
 import type { PeerNetwork } from '../causes/peer-network.ts';
@@ -64,6 +65,7 @@ export class WaitLoop {
   readonly #options: WaitLoopOptions;
   readonly #random: Random;
   readonly #recording = new Recording();
+  readonly #ordinals = new Ordinals();
   readonly #checker: Checker;
   readonly #knownChanges: KnownChanges;
   readonly #viewers: readonly Viewer[];
@@ -79,7 +81,11 @@ export class WaitLoop {
     this.#random = new Random(seed);
     this.#hosts = viewers.map(({ host }) => host);
     this.#knownChanges = new KnownChanges(cluster);
-    this.#checker = new Checker({ viewers, trackedSince: this.#knownChanges.since, emptyUntil });
+    this.#checker = new Checker({
+      viewers,
+      trackedSince: (process) => this.#ordinals.of(this.#knownChanges.since(process)),
+      emptyUntil,
+    });
     this.#probes = new RandomOperations({ random: this.#random, hosts: this.#hosts, name: `${seed}.probe` });
   }
 
@@ -169,11 +175,11 @@ export class WaitLoop {
   /** Checks everything up to this version. No writes may be in progress. */
   #checkUpTo(version: number): void {
     const recording = this.#recording;
-    const observations = recording.takeObservations();
+    const observations = recording.takeObservations().map(this.#ordinals.in);
     this.tally.observations += observations.length;
-    const problems = this.#checker.checkUntil(version, {
-      writes: recording.takeWrites(),
-      refused: recording.takeRefused(),
+    const problems = this.#checker.checkUntil(this.#ordinals.of(version), {
+      writes: recording.takeWrites().map(this.#ordinals.in),
+      refused: recording.takeRefused().map(this.#ordinals.in),
       observations,
     });
     this.#expectNone([...recording.problems, ...this.#cuts(), ...problems]);
@@ -191,7 +197,7 @@ export class WaitLoop {
         throw error;
       },
     );
-    const late = this.#recording.takeObservations();
+    const late = this.#recording.takeObservations().map(this.#ordinals.in);
     this.tally.observations += late.length;
     this.#expectNone([
       ...this.#recording.problems,
@@ -226,6 +232,7 @@ export class WaitLoop {
     if (new Set(versions).size > 1) this.#expectNone([`the nodes are at versions ${versions}`]);
     for (const id of cluster.ids)
       await waitUntil(async () => (await cluster.version(id)) >= version, `node ${id} at version ${version}`);
+    this.#ordinals.update(cluster, await cluster.leader(ids));
     return version;
   }
 

@@ -53,6 +53,10 @@ export class VirtualState {
     return this.#state.membership;
   }
 
+  get isRestored() {
+    return false;
+  }
+
   get featureLevel() {
     return this.#state.featureLevel;
   }

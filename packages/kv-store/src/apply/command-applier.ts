@@ -20,7 +20,7 @@ import {
 } from '../commands/feature-level.ts';
 import type { HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
-import { VERSION_STEP, type Version, version } from '../commands/version.ts';
+import { type Version, version } from '../commands/version.ts';
 import { CommandSize } from './command-size.ts';
 import { type ContentChange, withRecords } from './content-change.ts';
 import { eraseOldValues } from './erase.ts';
@@ -51,6 +51,7 @@ import { Tree } from './tables/tree.ts';
 import { RegistryUndo } from './undo/registry-undo.ts';
 import { Undo } from './undo/undo.ts';
 import { type UndoAreas, UndoConflicts } from './undo/undo-conflicts.ts';
+import { renewVersion, skipVersions } from './version-jumps.ts';
 
 /** Limits for old values and requests. All nodes must have the same limits, or their rows would differ. */
 export interface StateLimits {
@@ -66,9 +67,6 @@ export const STATE_LIMITS: StateLimits = {
   kept: KEPT_LIMITS,
   large: LARGE_LIMITS,
 };
-
-/** The author of the version that follows a repair. */
-export const REPAIR_AUTHOR = 'a repair';
 
 /** The author and the undo budget of the version that withdraws the keys of former voters. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
@@ -94,6 +92,8 @@ export class CommandApplier {
   readonly #registryUndo: RegistryUndo;
   readonly #size: CommandSize;
   readonly #limits: StateLimits;
+  /** Caches `SkippedVersions.resumesAt`, which each write needs. */
+  #resumesAt: Version | null = null;
 
   constructor(db: Database.Database, limits: StateLimits) {
     this.#db = db;
@@ -137,6 +137,12 @@ export class CommandApplier {
     };
   }
 
+  /** The version that a write creates if it changes anything. */
+  nextVersion(before: Position): Version {
+    this.#resumesAt ??= this.#settings.skippedVersions(before).resumesAt;
+    return version(Math.max(before.version + 1, this.#resumesAt));
+  }
+
   /** See {@link CommandSize.rowsOf}. */
   rowsOf(command: Command, before: Position): number {
     return this.#size.rowsOf(command, before);
@@ -165,7 +171,10 @@ export class CommandApplier {
       case 'compareRows':
         return withoutChange({ type: 'applied', version: before.version });
       case 'renewVersion':
-        return this.#renewVersion(before);
+        return renewVersion(before, this.#settings, this.#history);
+      case 'skipVersions':
+        this.#resumesAt = null;
+        return skipVersions(command.time, before, this.#settings);
       default:
         return this.#applyOutsideWrite(command, before);
     }
@@ -185,7 +194,7 @@ export class CommandApplier {
         const removals = write.isStrict ? this.#strict.plan(operations) : [];
         return !('cause' in removals) && removals.length === 0;
       },
-      editHosts: () => this.#editHosts(version(before.version + 1), time, before),
+      editHosts: () => this.#editHosts(this.nextVersion(before), time, before),
     });
   }
 
@@ -213,27 +222,6 @@ export class CommandApplier {
       before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#createMappedHosts(before);
     const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
     return { result: { type: 'applied', version: before.version }, changes, updates: { featureLevel } };
-  }
-
-  /**
-   * Jumps to a version that no node has used, not even a damaged node whose version has run ahead. An entry creates at
-   * most one version, and a restore starts a new log at a version that is a multiple of `VERSION_STEP`. So that
-   * multiple plus the index of this entry is higher than any version that the earlier entries can have created.
-   */
-  #renewVersion(before: Position): Effect {
-    const unused = before.version - (before.version % VERSION_STEP) + before.applied.index + 1;
-    const next = version(Math.max(unused, before.version + 1));
-    const trimmed = this.#history.add({
-      version: next,
-      time: before.time,
-      author: REPAIR_AUTHOR,
-      changes: '[]',
-    });
-    return {
-      result: { type: 'applied', version: next },
-      changes: [{ type: 'reset', version: next }],
-      updates: { version: next, historyStart: trimmed ?? before.historyStart },
-    };
   }
 
   /**
@@ -323,7 +311,7 @@ export class CommandApplier {
     const hidden = at.before.featureLevel >= ERASES_HIDDEN_LEVEL ? findHidden(this.#db, path) : [];
     const operations: ContentCommand[] = [
       ...hidden.map((one) => ({ type: 'deleteValue', tree: 'data', path: one }) as const),
-      { type: 'setSettings', settings: [[ERASED_SETTING, String(at.before.version + 1)]] },
+      { type: 'setSettings', settings: [[ERASED_SETTING, String(this.nextVersion(at.before))]] },
     ];
     eraseOldValues(this.#db, path, tables);
     const effect = this.#makeVersion(write, at, (recording) => this.#execute(operations, recording));
@@ -353,7 +341,7 @@ export class CommandApplier {
     const hosts =
       changesOnlyData || before.featureLevel < HOSTS_LEVEL
         ? null
-        : this.#editHosts(version(before.version + 1), time, before);
+        : this.#editHosts(this.nextVersion(before), time, before);
     const makeVersion = (change: (recording: Recording) => ContentChange): Effect =>
       this.#makeVersion(write, { time, before }, (recording) => {
         const changed = change(recording);
@@ -396,7 +384,7 @@ export class CommandApplier {
     { time, before }: { readonly time: number; readonly before: Position },
     change: (recording: Recording) => ContentChange,
   ): Effect {
-    const next = version(before.version + 1);
+    const next = this.nextVersion(before);
     // If `undoBytes` is 0, no old values are kept. If it is null (the first feature level), only the history keeps
     // them.
     const keptWriter = undoBytes ? this.#kept.begin(next, undoBytes) : null;
@@ -432,7 +420,7 @@ export class CommandApplier {
    * history, because other nodes may have applied the same entry with a release that had no history.
    */
   #applyOutsideWrite(command: ContentCommand, before: Position): Effect {
-    const next = version(before.version + 1);
+    const next = this.nextVersion(before);
     const changes = changesOf(this.#execute([command], { version: version(0), prior: null }), next);
     if (changes.length === 0) return withoutChange({ type: 'applied', version: before.version });
     return {

@@ -118,9 +118,14 @@ export class Preconditions {
     const { tree, path } = condition;
     if (tree === 'setting')
       return resultOf(condition.type === 'equals' && this.#settings.get(path.slice(1)) === condition.value);
+    if (
+      condition.type === 'unchangedSince' &&
+      this.#settings.skippedVersions(position).has(condition.version)
+    )
+      return 'fails';
     if (tree === 'hostData' || tree === 'profileData')
       return condition.type === 'unchangedSince' && condition.version <= position.version
-        ? lookBack(condition.version, position)
+        ? this.#lookBack(condition.version, position)
         : 'fails';
     if (tree !== 'data' && tree !== 'mapping') return this.#checkSingleRow(tree, condition, position);
     switch (condition.type) {
@@ -153,7 +158,7 @@ export class Preconditions {
     if (condition.version > position.version) return 'fails';
     if (changedAt !== undefined)
       return resultOf(Math.max(changedAt, position.versionFloor) <= condition.version);
-    return kind === 'rules' ? lookBack(condition.version, position) : 'fails';
+    return kind === 'rules' ? this.#lookBack(condition.version, position) : 'fails';
   }
 
   /**
@@ -167,7 +172,18 @@ export class Preconditions {
     const row = this.#trees[tree].row.get(path);
     if (row?.hidden === 0) return resultOf(Math.max(row.version, position.versionFloor) <= version);
     if (row === undefined && !this.#exists(tree, path)) return 'fails';
-    return lookBack(version, position);
+    return this.#lookBack(version, position);
+  }
+
+  /**
+   * Evaluates `unchangedSince` as far as possible from the version numbers alone. The rows must tell if the history does
+   * not reach back far enough, or if too many versions would have to be searched.
+   */
+  #lookBack(version: Version, position: Position): Result {
+    if (version === position.version) return 'holds';
+    const distance = this.#settings.skippedVersions(position).distance(version, position.version);
+    const canSearchHistory = version >= position.historyStart && distance <= MAX_LOOK_BACK_VERSIONS;
+    return canSearchHistory ? 'askHistory' : 'askRows';
   }
 
   /** As for reads, the root always exists. So does the path for all mappings of a network, `/@NAME`. */
@@ -219,17 +235,6 @@ export class Preconditions {
         first = one.index;
     return first === Number.POSITIVE_INFINITY ? null : first;
   }
-}
-
-/**
- * Evaluates `unchangedSince` as far as possible from the version numbers alone. The rows must tell if the history does
- * not reach back far enough, or if too many versions would have to be searched.
- */
-function lookBack(version: Version, position: Position): Result {
-  if (version === position.version) return 'holds';
-  const canSearchHistory =
-    version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
-  return canSearchHistory ? 'askHistory' : 'askRows';
 }
 
 function groupByPath(pending: readonly PendingCondition[]): Map<string, PendingCondition[]> {

@@ -1,7 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type { AdminCommand } from './admin.ts';
 import { COMMANDS } from './command-table.ts';
-import { CommandFormatError, readFlag, readList, readPath, readText } from './fields.ts';
+import { CommandFormatError, readFlag, readList, readPath, readText, readWholeNumber } from './fields.ts';
 import { type Issuer, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
 import type { Plain } from './message-pack.ts';
 
@@ -105,10 +105,4 @@ function readAlgorithm(value: unknown): SigningAlgorithm {
   const algorithm = SIGNING_ALGORITHMS.find((one) => one === value);
   if (algorithm === undefined) throw new CommandFormatError('unknown signing algorithm');
   return algorithm;
-}
-
-function readWholeNumber(value: unknown): number {
-  const number = Number(value);
-  if (Number.isSafeInteger(number) && number >= 0 && String(number) === value) return number;
-  throw new CommandFormatError('expected a whole number');
 }

@@ -16,6 +16,7 @@ import {
 import {
   COMMANDS,
   isAdminCommand,
+  isLeaderCommand,
   isRegistryCommand,
   levelOfFormat,
   levelOfOperations,
@@ -23,11 +24,12 @@ import {
   WRITE_FORMAT,
   WRITE_FORMATS,
 } from './command-table.ts';
-import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import {
   CommandFormatError,
   flatPairs,
   isFlag,
+  onlyField,
   readLeaves,
   readList,
   readPairs,
@@ -35,6 +37,7 @@ import {
   readRules,
   readText,
 } from './fields.ts';
+import { leaderFields, readLeaderFields } from './leader-codec.ts';
 import { exceedsItems, type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { readRegistryFields, registryFields } from './registry-codec.ts';
 import type { TreeName } from './state-content.ts';
@@ -193,6 +196,7 @@ const CONDITION_KINDS: readonly ConditionKind[] = [
 function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
   if (isRegistryCommand(command)) return registryFields(command);
   if (isAdminCommand(command)) return adminFields(command);
+  if (isLeaderCommand(command)) return leaderFields(command);
   switch (command.type) {
     case 'merge':
       return [COMMANDS.merge.code, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
@@ -224,12 +228,6 @@ function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
       return [COMMANDS.deleteRules.code, command.hosts];
     case 'setSettings':
       return [COMMANDS.setSettings.code, command.settings.flat()];
-    case 'setFeatureLevel':
-      return [COMMANDS.setFeatureLevel.code, command.level];
-    case 'compareRows':
-      return [COMMANDS.compareRows.code, String(command.trusted ?? '')];
-    case 'renewVersion':
-      return [COMMANDS.renewVersion.code];
     default:
       return unreachable(command);
   }
@@ -271,15 +269,8 @@ function readContent(value: unknown): ContentCommand | LeaderCommand {
         type: 'setSettings',
         settings: readPairs(onlyField(fields), (name, value) => [readText(name), readText(value)]),
       };
-    case COMMANDS.setFeatureLevel.code:
-      return { type: 'setFeatureLevel', level: readFeatureLevel(onlyField(fields)) };
-    case COMMANDS.compareRows.code:
-      return { type: 'compareRows', trusted: readTrusted(onlyField(fields)) };
-    case COMMANDS.renewVersion.code:
-      if (fields.length > 0) throw new CommandFormatError('a renewVersion command must not have fields');
-      return { type: 'renewVersion' };
     default:
-      throw new CommandFormatError(`unknown command code ${Number(opcode)}`);
+      return readLeaderFields(opcode, fields);
   }
 }
 
@@ -337,12 +328,8 @@ function readOperations(values: readonly unknown[]): Operations {
 
 function readOperation(value: unknown): ContentCommand {
   const command = readFieldByField(readList(value)) ?? readContent(value);
-  if (command.type === 'setFeatureLevel')
-    throw new CommandFormatError('a write cannot raise the feature level');
-  if (command.type === 'compareRows')
-    throw new CommandFormatError('a write cannot start a consistency check');
-  if (command.type === 'renewVersion')
-    throw new CommandFormatError('a write cannot contain a renewVersion command');
+  if (isLeaderCommand(command))
+    throw new CommandFormatError(`a write cannot contain a ${command.type} command`);
   return command;
 }
 
@@ -421,24 +408,6 @@ function readTree(fields: readonly unknown[], count: number): TreeName {
   return name;
 }
 
-function readFeatureLevel(value: unknown): number {
-  const isLevel = typeof value === 'number' && Number.isInteger(value);
-  if (!isLevel || value < FIRST_FEATURE_LEVEL || value > LAST_FEATURE_LEVEL)
-    throw new CommandFormatError(
-      `a feature level must be an integer from ${FIRST_FEATURE_LEVEL} to ${LAST_FEATURE_LEVEL}`,
-    );
-  return value;
-}
-
-/** A node id is a string of decimal digits, like a version. An empty string stands for none. */
-function readTrusted(value: unknown): number | null {
-  if (value === '') return null;
-  const id = Number(value);
-  if (!Number.isSafeInteger(id) || id < 1 || String(id) !== value)
-    throw new CommandFormatError(`invalid node id: ${id}`);
-  return id;
-}
-
 function readAuthor(value: unknown): string {
   const author = readText(value);
   if (author.length > MAX_AUTHOR_BYTES || Buffer.byteLength(author) > MAX_AUTHOR_BYTES)
@@ -471,12 +440,6 @@ function readVersion(value: unknown): Version {
   if (!Number.isSafeInteger(number) || number < 0 || String(number) !== value)
     throw new CommandFormatError(`invalid version: ${number}`);
   return version(number);
-}
-
-function onlyField(fields: readonly unknown[]): unknown {
-  if (fields.length !== 1)
-    throw new CommandFormatError(`the command has ${fields.length} fields, but must have 1`);
-  return fields[0];
 }
 
 /**

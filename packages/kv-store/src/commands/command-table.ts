@@ -13,6 +13,7 @@ import {
   PROFILES_LEVEL,
   REATTACH_LEVEL,
   RENEWAL_LEVEL,
+  SKIPPED_VERSIONS_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
 import type { RegistryCommand } from './registry.ts';
@@ -49,7 +50,7 @@ interface CommandRow<Type extends CommandType> {
   readonly code: number;
   /** The first feature level that has the command. The decoder refuses the command in the format of a lower level. */
   readonly level: Type extends LeaderCommand['type'] ? number : WriteLevel;
-  /** Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts or admin-codec.ts. */
+  /** Says which file encodes the command: command-codec.ts for `basic`, and otherwise FAMILY-codec.ts. */
   readonly family: FamilyOf<Type>;
   /** Whether the command never shares a write with another one. */
   readonly isAlone: boolean;
@@ -64,7 +65,9 @@ type FamilyOf<Type> = Type extends AdminCommand['type']
   ? 'admin'
   : Type extends RegistryCommand['type']
     ? 'registry'
-    : 'basic';
+    : Type extends LeaderCommand['type']
+      ? 'leader'
+      : 'basic';
 
 /** Declares each command once. The compiler refuses a command without a row, and a level without a write format. */
 export const COMMANDS = {
@@ -74,10 +77,11 @@ export const COMMANDS = {
   deleteValue: { code: 4, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: false },
   setRules: { code: 5, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: true },
   deleteRules: { code: 6, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: false },
-  setFeatureLevel: { code: 7, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: true, grows: false },
+  setFeatureLevel: { code: 7, level: FIRST_FEATURE_LEVEL, family: 'leader', isAlone: true, grows: false },
   setSettings: { code: 8, level: UNDO_LEVEL, family: 'basic', isAlone: false, grows: false },
-  compareRows: { code: 9, level: COMPARISON_LEVEL, family: 'basic', isAlone: true, grows: false },
-  renewVersion: { code: 10, level: RENEWAL_LEVEL, family: 'basic', isAlone: true, grows: false },
+  compareRows: { code: 9, level: COMPARISON_LEVEL, family: 'leader', isAlone: true, grows: false },
+  renewVersion: { code: 10, level: RENEWAL_LEVEL, family: 'leader', isAlone: true, grows: false },
+  skipVersions: { code: 11, level: SKIPPED_VERSIONS_LEVEL, family: 'leader', isAlone: true, grows: false },
   undo: { code: 16, level: UNDO_LEVEL, family: 'basic', isAlone: true, grows: true },
   putHost: { code: 32, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
   deleteHost: { code: 33, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
@@ -145,6 +149,10 @@ export function isRegistryCommand(command: CodedCommand): command is RegistryCom
 
 export function isAdminCommand(command: CodedCommand): command is AdminCommand {
   return COMMANDS[command.type]?.family === 'admin';
+}
+
+export function isLeaderCommand(command: CodedCommand): command is LeaderCommand {
+  return COMMANDS[command.type]?.family === 'leader';
 }
 
 /** Whether the command needs quota and free disk space: see `CommandRow.grows`. A write does if any operation does. */

@@ -152,8 +152,19 @@ export interface RenewVersionCommand {
   readonly type: 'renewVersion';
 }
 
+/**
+ * Makes the next version skip all numbers that the cluster may have used before its disks were reverted: see
+ * skipped-versions.ts. Creates no version itself.
+ */
+export interface SkipVersionsCommand {
+  readonly type: 'skipVersions';
+  /** The cluster's time, in milliseconds since 1970. */
+  readonly time: number;
+}
+
 /** The commands that only a leader proposes. They are never part of a write. */
-export type LeaderCommand = FeatureLevelCommand | CompareRowsCommand | RenewVersionCommand;
+export type LeaderCommand =
+  FeatureLevelCommand | CompareRowsCommand | RenewVersionCommand | SkipVersionsCommand;
 
 /**
  * A command in the log. Only logs of releases before 0.1.0 have a ContentCommand outside a write; it leaves no history.

@@ -107,6 +107,9 @@ export const ENROLLS_WITHOUT_RULES_LEVEL = 10;
 /** The level that a store without a cluster reaches at its first write. Its log is replayed too, so this is fixed. */
 export const STANDALONE_LEVEL = 10;
 
+/** A version may skip a range of numbers (the command `skipVersions`). */
+export const SKIPPED_VERSIONS_LEVEL = 10;
+
 /** A write may be strict, and a deletion may be limited to lists: see strict-writes.ts. */
 export const STRICT_WRITES_LEVEL = 10;
 

@@ -77,3 +77,15 @@ export function readFlag(value: unknown): boolean {
   if (!isFlag(value)) throw new CommandFormatError('a boolean field must be 0 or 1');
   return value === 1;
 }
+
+export function onlyField(fields: readonly unknown[]): unknown {
+  if (fields.length !== 1)
+    throw new CommandFormatError(`the command has ${fields.length} fields, but must have 1`);
+  return fields[0];
+}
+
+export function readWholeNumber(value: unknown): number {
+  const number = Number(value);
+  if (Number.isSafeInteger(number) && number >= 0 && String(number) === value) return number;
+  throw new CommandFormatError('expected a whole number');
+}

@@ -6,13 +6,6 @@ declare const brand: unique symbol;
  */
 export type Version = number & { readonly [brand]: 'Version' };
 
-/**
- * The version of a restored state jumps to the next multiple of this step. The old cluster may have created more
- * versions after the backup, and clients may remember them, so the new cluster must not reuse those numbers. No cluster
- * creates this many versions between a backup and its restore, and the safe integers suffice for 8000 restores.
- */
-export const VERSION_STEP = 2 ** 40;
-
 /** Throws a RangeError unless `value` is a non-negative safe integer. */
 export function version(value: number): Version {
   if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`invalid version: ${value}`);

@@ -4,7 +4,7 @@ import type { AccessPrior } from '../apply/hosts/earlier-access.ts';
 import type { Position } from '../apply/tables/position.ts';
 import { type ChangeKind, isUndo, type WriteCommand } from '../commands/command.ts';
 import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
-import { type Version, version as versionOf } from '../commands/version.ts';
+import type { Version } from '../commands/version.ts';
 import { planPreview } from './planned-preview.ts';
 import type { Preview, PreviewedChange, PreviewOptions } from './preview.ts';
 import { StateView } from './state-view.ts';
@@ -33,7 +33,7 @@ export class Previewer {
       const registration = commands.planRegistration({ ...write, idempotencyKey: '' }, before);
       const planned = registration && planPreview(registration, write.undoBytes, this.#view.effects());
       if (planned !== null) {
-        const result = { type: 'applied', version: versionOf(before.version + 1) } as const;
+        const result = { type: 'applied', version: commands.nextVersion(before) } as const;
         const { access, changes } = planned;
         return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
       }

@@ -195,6 +195,11 @@ export class StateMachine {
     return version(Number(this.#error.run(() => this.#settings.get(ERASED_SETTING))));
   }
 
+  /** @internal */
+  get isRestored(): boolean {
+    return this.#error.run(() => this.#settings.skippedVersions(this).restoredAt > 0);
+  }
+
   /** How far state.db can grow before it needs more disk space. */
   get room(): FileSpace {
     return this.#size.room;

@@ -3,6 +3,7 @@ import type Database from 'better-sqlite3';
 import { type ErasableVersions, findErasable } from '../apply/erase.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
+import { SKIPPED_SETTING, SkippedVersions } from '../apply/history/skipped-versions.ts';
 import { RegistryView } from '../apply/hosts/registry-view.ts';
 import { type HiddenPage, readHiddenPage } from '../apply/tables/hidden-rows.ts';
 import { decodeRules } from '../apply/tables/rule-table.ts';
@@ -150,6 +151,11 @@ export class StateView {
   /** The history has all changes after this version, except those that were too large. */
   historyStart(): Version {
     return version(this.#row().historyStart);
+  }
+
+  /** @internal */
+  skippedVersions(): SkippedVersions {
+    return SkippedVersions.parse(this.setting(SKIPPED_SETTING), this.version());
   }
 
   /** The first `limit` versions from `before` down (null = from the newest one). */

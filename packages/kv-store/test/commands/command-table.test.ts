@@ -123,7 +123,11 @@ test('no two commands have the same code, and no two formats the same byte', () 
 });
 
 const types = (Object.keys(COMMANDS) as CodedCommand['type'][]).filter(
-  (type) => type !== 'setFeatureLevel' && type !== 'compareRows' && type !== 'renewVersion',
+  (type) =>
+    type !== 'setFeatureLevel' &&
+    type !== 'compareRows' &&
+    type !== 'renewVersion' &&
+    type !== 'skipVersions',
 );
 
 describe.for(types)('%s', (type) => {
@@ -169,7 +173,7 @@ test.for([null, 300])('compareRows that trusts %s has its code, and is no part o
   expect(decodeCommand(bytes)).toEqual(command);
   expect(mayGrowState(command)).toBe(false);
   expect(() => encodeCommand(writeWith(command as never))).toThrow(
-    /a write cannot start a consistency check/,
+    /a write cannot contain a compareRows command/,
   );
   expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
 });
@@ -189,6 +193,14 @@ test('renewVersion has its code, and is no part of a write', () => {
   expect(() => decodeCommand(Uint8Array.of(1, 0x92, 10, 1))).toThrow(
     /a renewVersion command must not have fields/,
   );
+});
+
+test('skipVersions has its code, and is no part of a write', () => {
+  const command = { type: 'skipVersions', time: 12 } as const;
+  expect([...encodeCommand(command)]).toEqual([1, 0x92, 11, 0xa2, 0x31, 0x32]);
+  expect(decodeCommand(encodeCommand(command))).toEqual(command);
+  expect(() => encodeCommand(writeWith(command as never))).toThrow(/cannot contain a skipVersions command/);
+  expect(() => encodeCommand({ ...command, time: -1 })).toThrow(/expected a whole number/);
 });
 
 test('setFeatureLevel has its code outside a write, and needs no quota', () => {

@@ -57,7 +57,8 @@ export function commandEntry(index: number, command: Command, entryTerm = 1): En
     command.type === 'write' ||
     command.type === 'setFeatureLevel' ||
     command.type === 'compareRows' ||
-    command.type === 'renewVersion'
+    command.type === 'renewVersion' ||
+    command.type === 'skipVersions'
   )
     return bareEntry(index, command, entryTerm);
   const idempotencyKey = index % 3 === 0 ? `key-${index}` : '';

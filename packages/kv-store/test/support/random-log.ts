@@ -93,6 +93,8 @@ class RandomEntries {
     if (this.#below(40) === 0) return this.#entryOf({ type: 'compareRows', trusted: null });
     if (this.#state.featureLevel >= 7 && this.#below(40) === 0)
       return this.#entryOf({ type: 'renewVersion' });
+    if (this.#state.featureLevel >= 10 && this.#below(40) === 0)
+      return this.#entryOf({ type: 'skipVersions', time: this.#below(2_000_000) });
     const since = {
       type: 'unchangedSince',
       tree: 'data',

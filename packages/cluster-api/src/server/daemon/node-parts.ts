@@ -18,6 +18,7 @@ import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
 import { RememberedDisks } from '../node/checks/remembered-disks.ts';
 import { Node } from '../node/consensus/node.ts';
+import { VersionSkip } from '../node/consensus/version-skip.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskWatch, MemberDisks } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
@@ -308,7 +309,10 @@ export class NodeParts {
       survives: (error, source) => this.dataChecks.survives(error, source),
       disk: this.diskWatch,
       meter: this.#delayMeter,
+      beforeTurn: (place) => skip.check(place),
     });
+    const skip: VersionSkip = new VersionSkip({ node, store: this.store, now: this.#replicatedState.now });
+    node.onTurn(() => skip.check(node.state));
     node.onApplied(({ stateFile }) => {
       if (stateFile !== undefined) this.#reopenState();
     });

@@ -3,6 +3,8 @@ import type { ContentCommand } from '../../commands/command.ts';
 import { GATEWAY_FLAGS_LEVEL } from '../../commands/feature-level.ts';
 import { GATEWAY_FLAG_SETTING } from '../../commands/registry.ts';
 import type { Setting } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import { SKIPPED_SETTING, SkippedVersions } from '../history/skipped-versions.ts';
 import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
@@ -41,6 +43,10 @@ export class SettingsTable {
       setting: (name) => this.#get.get(name),
       settings: (prefix) => this.#range.all(prefix, `${prefix}\u{10ffff}`),
     };
+  }
+
+  skippedVersions({ version }: { readonly version: Version }): SkippedVersions {
+    return SkippedVersions.parse(this.get(SKIPPED_SETTING), version);
   }
 
   keySet(): KeySet {

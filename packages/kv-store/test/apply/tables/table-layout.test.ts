@@ -215,7 +215,7 @@ test('a node and its backups keep the old layout, and a restore converts it', as
   restoreBackup({ backup, dataDir, membership: membershipOf(1), identity });
   const { stateFile } = openStore(dataDir);
   expect(withoutRowIds(stateFile)).toEqual(['mapping']);
-  const rowsOf = (file: string) => ({ ...dump(file).tables, state: null, history: null });
+  const rowsOf = (file: string) => ({ ...dump(file).tables, state: null, history: null, settings: null });
   expect(rowsOf(stateFile)).toEqual(rowsOf(store.stateFile));
   expect(hashOf(stateFile)).toMatch(/^[0-9a-f]+$/);
 });

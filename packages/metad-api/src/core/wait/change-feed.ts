@@ -1,5 +1,5 @@
 import type { AppliedBatch, Change, Version } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
+import { MIN_SKIP, type SkippedVersions, type StateView } from '@metad/kv-store/internal';
 import type { Replica } from '../replica.ts';
 import { ChangeWindow, type LatestChanges, type NamedChange, type WindowLimits } from './change-window.ts';
 
@@ -18,6 +18,7 @@ export class ChangeFeed {
   readonly #unsubscribe: () => void;
   #published: Version;
   #version: Version;
+  #skipped: SkippedVersions;
   #isLive = true;
 
   constructor(replica: Replica, limits: WindowLimits) {
@@ -26,7 +27,10 @@ export class ChangeFeed {
     const early: AppliedBatch[] = [];
     let publish = (batch: AppliedBatch): void => void early.push(batch);
     this.#unsubscribe = replica.subscribe((batch) => publish(batch));
-    this.#version = this.#published = replica.state.read((view) => view.version());
+    [this.#version, this.#skipped] = replica.state.read(
+      (view) => [view.version(), view.skippedVersions()] as const,
+    );
+    this.#published = this.#version;
     this.#window = new ChangeWindow(this.#version, limits);
     publish = (batch) => this.#publish(batch);
     for (const batch of early) this.#publish(batch);
@@ -50,6 +54,11 @@ export class ChangeFeed {
   get settledVersion(): Version | null {
     const { version } = this;
     return this.#published < version ? null : version;
+  }
+
+  /** Includes every range below `publishedVersion`. */
+  get skipped(): SkippedVersions {
+    return this.#skipped;
   }
 
   /** False after `stop`: no more changes are published. */
@@ -80,9 +89,11 @@ export class ChangeFeed {
     if (version > this.#version) this.#version = version;
   }
 
-  /** Whether every change after `since`, up to `publishedVersion`, is still in the window. */
+  /** Whether `since` belongs to this cluster's history, and every later change up to `publishedVersion` is in the window. */
   covers(since: Version): boolean {
-    return this.#window.covers(since);
+    const mayBeInUnpublishedSkip =
+      this.#version - this.#published >= MIN_SKIP && this.#published < since && since < this.#version;
+    return this.#window.covers(since) && !mayBeInUnpublishedSkip && !this.#skipped.has(since);
   }
 
   /** Whether `matches` returns true for a change after `since`. Only valid if `covers(since)`. */
@@ -102,12 +113,16 @@ export class ChangeFeed {
 
   #publish(batch: AppliedBatch): void {
     for (const change of batch.changes) this.#window.push(change);
+    const mayHaveSkipped = batch.version - this.#published >= MIN_SKIP;
     if (batch.version > this.#published) this.#published = batch.version;
     this.noteVersion(batch.version);
     if (batch.changes.length === 0) return;
     // A damaged row can make a listener throw. Caches and long polls must learn of the changes regardless.
     const errors: unknown[] = [];
-    for (const listener of this.#listeners) {
+    const readSkipped = (): void => {
+      this.#skipped = this.read((view) => view.skippedVersions());
+    };
+    for (const listener of mayHaveSkipped ? [readSkipped, ...this.#listeners] : this.#listeners) {
       try {
         listener(batch.changes);
       } catch (error) {

@@ -1,5 +1,5 @@
 import type { HistoryChange, HistoryEntry, Version } from '@metad/kv-store';
-import { type StateView, VERSION_STEP } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
 import { advised, type Checked, ok, type Refused, refuse } from '../../core/http/problem.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
@@ -54,8 +54,8 @@ export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Chec
       `version ${from} is higher than the current version ${view.version()}: either the number is wrong, or the cluster was restored or replaced`,
     );
   // The history of a restored cluster does not have the versions that were lost, so it can't say how they were reverted.
-  if (Math.floor(from / VERSION_STEP) < Math.floor(view.version() / VERSION_STEP))
-    return mustListAgain(`the cluster was restored or replaced since version ${from}`);
+  if (view.skippedVersions().has(from))
+    return mustListAgain(`the cluster was restored, reverted or replaced since version ${from}`);
   if (from < view.historyStart()) return mustListAgain(`version ${from} is no longer kept`);
   const found = yield* collect(view, query);
   if (found.type === 'problem') return found;

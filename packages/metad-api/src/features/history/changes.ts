@@ -42,6 +42,8 @@ export function* visitChangesAfter(
 ): Steps<Problem | null> {
   const start = view.historyStart();
   if (start > since) return noLongerKept(since, start);
+  const skipped = findSkipped(view, since);
+  if (skipped !== null) return skipped;
   const meter = new StepMeter();
   for (const { version, changes } of entriesOf(view)) {
     if (version <= since) return null;
@@ -54,6 +56,12 @@ export function* visitChangesAfter(
     }
   }
   return null;
+}
+
+export function findSkipped(view: StateView, version: Version): Problem | null {
+  if (!view.skippedVersions().has(version)) return null;
+  const message = `version ${version} is not available: it is from before a restore, or the cluster has skipped that number`;
+  return { reason: 'noLongerKept', message };
 }
 
 function tooLargeToKeep(tooLarge: Version, version: Version): Problem {

@@ -9,6 +9,7 @@ import {
   ChangeList,
   costOf,
   erasedFrom,
+  findSkipped,
   type HistoryScope,
   isSameDocument,
   lengthOf,
@@ -60,6 +61,8 @@ export function* readDiff(view: StateView, query: DiffQuery): Steps<Checked<Docu
   });
   if (problem !== null) return refuse(problem);
   const to = query.to ?? view.version();
+  const skipped = findSkipped(view, to);
+  if (skipped !== null) return refuse(skipped);
   for (const prior of atFrom.all()) {
     const later = atTo?.get(prior.kind, prior.path);
     // The path did not change between the two versions, so its value does not matter.

@@ -52,7 +52,7 @@ export class EndedHosts {
 
   /** Checks the next names, and forgets those that have no data left and whose removal is too old for an undo. */
   #tidy(count: number): void {
-    const oldestUndo = this.#readUpTo - KEPT_LIMITS.maxVersions;
+    const skipped = this.#feed.read((view) => view.skippedVersions());
     const hasData = (name: string): boolean =>
       this.#feed.read(
         (view) => view.leavesPage('data', dataPathOf(name), { after: null, limit: 1 }).length > 0,
@@ -64,7 +64,8 @@ export class EndedHosts {
         return;
       }
       const [name, { version }] = value;
-      if (version < oldestUndo && !hasData(name)) this.#byName.delete(name);
+      if (skipped.distance(version, this.#readUpTo) > KEPT_LIMITS.maxVersions && !hasData(name))
+        this.#byName.delete(name);
     }
   }
 

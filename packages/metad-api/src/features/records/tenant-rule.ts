@@ -9,7 +9,7 @@ import {
 } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { addressOf } from '../../core/http/client-name.ts';
-import { createMark, restoreVersionOf, tenantBeforeRestore } from './tenant-mark.ts';
+import { createMark, type MarkContext, tenantBeforeRestore } from './tenant-mark.ts';
 
 // A VM belongs to one tenant, with all its NICs, and so does a host. Only an action on that VM or host changes its tenant.
 //
@@ -38,14 +38,13 @@ export interface KnownVm extends Omit<VmFacts, 'network'> {
 }
 
 /** The host that has a NIC. */
-export interface Holder {
+export interface Holder extends MarkContext {
   readonly host: string;
   /** The version that gave it the NIC. */
   readonly since: Version;
   readonly tenant: string;
   /** The version of the host's record. */
   readonly version: Version;
-  readonly readAt: Version;
   /** The mark of the VM that the host serves. It is the same on all nodes. */
   readonly mark: string;
   /**
@@ -98,7 +97,7 @@ export function tenantOfVm(view: StateView, nic: string, vm: KnownVm): string {
     .find(({ host, uuid }) => host === undefined && (uuid === '' || uuid === vm.uuid));
   return (
     record?.tenant ||
-    tenantBeforeRestore(vm.markOf?.(nic), view.version()) ||
+    tenantBeforeRestore(vm.markOf?.(nic), { readAt: view.version(), skipped: view.skippedVersions() }) ||
     (vm.home ? tenantOfNetwork(view.registry(), vm.home) : '')
   );
 }
@@ -108,7 +107,7 @@ export function readHolder(view: StateView, nic: string): Holder | null {
   const row = binding && view.registry().row('host', binding.host);
   if (binding === undefined || row === undefined) return null;
   const host: HostRecord = JSON.parse(row.value);
-  const [tenant, readAt] = [tenantOfHost(view, host), view.version()];
+  const [tenant, skipped] = [tenantOfHost(view, host), view.skippedVersions()];
   const records = host.enrolled ? [] : readRecords(view, recordPrefixOf(nic));
   const own = records.find((one) => one.host === host.id);
   const strangers = records.filter((one) => one.host === undefined && differ(one.tenant, tenant));
@@ -117,8 +116,9 @@ export function readHolder(view: StateView, nic: string): Holder | null {
     since: binding.since,
     tenant,
     version: row.version,
-    readAt,
-    mark: createMark(tenant, Math.max(row.version, restoreVersionOf(readAt))),
+    readAt: view.version(),
+    skipped,
+    mark: createMark(tenant, Math.max(row.version, skipped.restoredAt)),
     uuid: own && isForeign(view, tenant, nic) ? own.uuid : host.enrolled?.uuid,
     strangers: strangers.length > 0 ? strangers.map(({ uuid }) => uuid) : undefined,
   };
@@ -127,7 +127,7 @@ export function readHolder(view: StateView, nic: string): Holder | null {
 /** Whether a VM has the MAC address of a host, but is not that host's VM. This is in the path of every read. */
 export function isOtherVm(holder: Holder | null, uuid = '', mark?: string): boolean {
   if (holder === null) return false;
-  if (differ(holder.tenant, tenantBeforeRestore(mark, holder.readAt, holder.version))) return true;
+  if (differ(holder.tenant, tenantBeforeRestore(mark, holder, holder.version))) return true;
   return holder.uuid === undefined ? holder.strangers?.includes(uuid) === true : holder.uuid !== uuid;
 }
 

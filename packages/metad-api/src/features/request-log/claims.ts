@@ -1,4 +1,3 @@
-import { VERSION_STEP } from '@metad/kv-store/internal';
 import { CLAIM_STEPS, type Claim, claimedVersion } from '../../client/claim.ts';
 import { badOption, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { readVersion } from '../../core/http/query-options.ts';
@@ -37,7 +36,6 @@ export function readClaim(query: URLSearchParams | null): Checked<Claim | null> 
  * Notes the claim of a request that was served at `version`. Call it before `PathEntry.noteSent` for the same response.
  *
  * A claim for a version that this node does not have is dropped, not lowered: the guest may never have seen the lower version.
- * A claim from before a restore is dropped too, because its version may belong to the history that was lost.
  */
 export function noteClaim(
   entry: PathEntry,
@@ -45,8 +43,7 @@ export function noteClaim(
   { version, time }: { readonly version: number; readonly time: number },
 ): void {
   const claimed = claimedVersion(latest);
-  // A restore continues at the next multiple of `VERSION_STEP`, so the last multiple is that of the last restore.
-  if (claimed === 0 || claimed > version || claimed < version - (version % VERSION_STEP)) return;
+  if (claimed === 0 || claimed > version) return;
   // In `Claims`, these three fields describe the applied responses: `sentVersion` is the newest applied version.
   let { sentVersion, sameSince, earlierVersions } = appliedAfter(entry.claims ?? NO_ANSWERS, latest);
   if ('applied' in latest && claimed > sentVersion) {

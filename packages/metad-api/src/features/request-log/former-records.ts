@@ -108,9 +108,9 @@ export class FormerRecords {
    * before `time`, or if the undo data no longer cover its version. Until then, an undo may bring the host back.
    */
   tidy(view: StateView, time: number): void {
-    const oldestUndo = view.version() - KEPT_LIMITS.maxVersions;
+    const skipped = view.skippedVersions();
     const hasExpired = ({ version, record }: FormerRecord) =>
-      version < oldestUndo || record.isSilentSince(time);
+      skipped.distance(version, view.version()) > KEPT_LIMITS.maxVersions || record.isSilentSince(time);
     for (let count = 0; count < RECORDS_PER_TIDY; count += 1) {
       const { done, value: former } = this.#sweep.next();
       if (done) this.#sweep = this.#all.values();

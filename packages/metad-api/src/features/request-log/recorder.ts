@@ -1,3 +1,4 @@
+import { claimedVersion } from '../../client/claim.ts';
 import { describeRefusal } from '../../client/not-enrolled.ts';
 import { withItem, withoutItem } from '../../core/compact-set.ts';
 import { type Answer, reportsFault } from '../../core/http/answer.ts';
@@ -214,7 +215,7 @@ export class Recorder implements RequestRecorder {
   }
 
   #noteClaim({ claim, request }: TrackedRequest, entry: PathEntry, version: number): void {
-    if (claim !== null && request.method === 'GET')
+    if (claim !== null && request.method === 'GET' && !this.#log.skipped.has(claimedVersion(claim)))
       noteClaim(entry, claim, { version, time: this.#log.now() });
   }
 

@@ -110,6 +110,11 @@ export class RequestLog {
     return this.#feed.settledVersion ?? 0;
   }
 
+  /** A claim of one of these versions is dropped, because it is about a history that was lost. */
+  get skipped(): ChangeFeed['skipped'] {
+    return this.#feed.skipped;
+  }
+
   noteLoss(cause: Loss['cause']): void {
     this.loss = { cause, version: this.#feed.version, time: this.now() };
   }

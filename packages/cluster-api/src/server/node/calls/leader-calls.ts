@@ -92,7 +92,7 @@ export class LeaderCalls {
    * propose:
    * - `setFeatureLevel`, because only the leader knows what all members support.
    * - `compareRows`, because the leader lets many requests share one consistency check.
-   * - `renewVersion`: see `Renewal`.
+   * - `renewVersion` and `skipVersions`: see `Renewal` and `VersionSkip`.
    */
   executeForwarded(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call, signal);
@@ -105,7 +105,7 @@ export class LeaderCalls {
     }
     if (command.type === 'compareRows')
       return refuse({ type: 'conflict', message: 'only the leader itself may start a consistency check' });
-    if (command.type === 'renewVersion')
+    if (command.type === 'renewVersion' || command.type === 'skipVersions')
       return refuse({ type: 'conflict', message: 'only the leader itself may force a new data version' });
     return this.#proposeForwarded(call);
   }

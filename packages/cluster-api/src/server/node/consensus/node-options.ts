@@ -1,5 +1,5 @@
 import type { LogStore, StateMachine, Store } from '@metad/kv-store';
-import type { InstallSnapshot, LogReader, RaftConfig } from '@metad/raft-core';
+import type { InstallSnapshot, LogReader, RaftConfig, RaftPlace } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { Runtime } from '../../process/runtime.ts';
@@ -15,6 +15,7 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
     | 'version'
     | 'membership'
     | 'featureLevel'
+    | 'isRestored'
     | 'hasRequest'
     | 'findRepeat'
     | 'applyUpToLarge'
@@ -51,6 +52,8 @@ export interface NodeOptions {
    * is `apply`, the handler has then set the state aside and called `Node.suspend`. By default, every error is fatal.
    */
   readonly survives?: (error: unknown, source: 'apply' | 'other') => boolean;
+  /** Called at the start of each turn, whose `Ready` then includes what the function proposes. */
+  readonly beforeTurn?: (place: RaftPlace) => void;
   readonly disk: DiskAccess;
   /** See `DelayMeter`. Default: no delays are measured. */
   readonly meter?: { startSync(): () => void; readonly totalMs: number };

@@ -1,5 +1,5 @@
 import type { AppliedBatch, Version, WriteResult } from '@metad/kv-store';
-import { decodeCommand, VERSION_STEP } from '@metad/kv-store/internal';
+import { decodeCommand } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   type InstallSnapshot,
@@ -131,7 +131,7 @@ export class Node {
     });
     // This also runs at the start. A restored cluster begins with a first membership, but nodes of the old one may remain.
     this.onMembership(() => {
-      if (this.#raft.place().membership.logId.index > 1 || this.version >= VERSION_STEP)
+      if (this.#raft.place().membership.logId.index > 1 || options.store.state.isRestored)
         this.grants.noteMembersChanged();
     });
   }
@@ -443,7 +443,8 @@ export class Node {
   }
 
   #runTurn(): void {
-    const { runtime } = this.#options;
+    const { runtime, beforeTurn } = this.#options;
+    beforeTurn?.(this.#raft.place());
     this.#barriers.flush();
     const started = runtime.now();
     while (this.#raft.hasReady()) {

@@ -6,7 +6,7 @@ export const SAMPLE_MS = 2000;
 export interface Sample {
   readonly seconds: number;
   readonly reads: number | null;
-  /** The version of the state. Each write raises it by one, so it counts the writes of the whole cluster. */
+  /** The applied log index, which counts the writes of the whole cluster. */
   readonly writes: number | null;
   /** The number of waiting requests, such as long polls. Unlike the other two, it is a gauge. */
   readonly waits: number | null;
@@ -22,7 +22,7 @@ export function sampleOf(metrics: string, seconds: number): Sample {
   return {
     seconds,
     reads: sum(/^metad_http_requests_total\{.*\bapp="metadata"/),
-    writes: sum(/^metad_version[ {]/),
+    writes: sum(/^metad_raft_applied_index[ {]/),
     waits: sum(/^metad_waiters[ {]/),
   };
 }

@@ -1,5 +1,4 @@
 import { tmpdir } from 'node:os';
-import { VERSION_STEP } from '@metad/kv-store/internal';
 import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-copy.ts';
@@ -304,8 +303,8 @@ function restoreCommand(options: ProgramOptions): Command {
     .option(
       '--after_version <version>',
       'Highest data version number that clients have seen from the old cluster. ' +
-        'The new cluster starts at a higher version, so that versions never decrease for clients',
-      flagParser(integer({ min: 0, max: Number.MAX_SAFE_INTEGER - VERSION_STEP })),
+        'The new cluster starts at a higher version. Needed only if a clock was wrong',
+      flagParser(integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 2 ** 40 })),
     )
     .addOption(trustBackupOption())
     .addOption(identityOption())

@@ -1,7 +1,5 @@
-import { VERSION_STEP } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import { noteClaim } from '../../../../src/features/request-log/claims.ts';
-import { MAX_EARLIER_VERSIONS, PathEntry } from '../../../../src/features/request-log/client-record.ts';
+import { MAX_EARLIER_VERSIONS } from '../../../../src/features/request-log/client-record.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { settle, versionOf } from '../../../support/test-node.ts';
 
@@ -192,13 +190,16 @@ test('no claim counts from a HEAD, from a refused request, or for a version that
   expect(await stateOf(version)).toBe('delivered');
 });
 
-test('no claim counts from before a restore', () => {
-  const entry = new PathEntry('GET', '/self');
-  const now = { version: VERSION_STEP + 5, time: 0 };
-  noteClaim(entry, { applied: 41 }, now);
-  expect(entry.claims).toBeNull();
-  noteClaim(entry, { applied: VERSION_STEP }, now);
-  expect(entry.claims?.latest).toEqual({ applied: VERSION_STEP });
+test('the claim of a skipped version is dropped, and a rollout follows the version after the skip', async () => {
+  const { node, change, take, stateOf } = await shop();
+  const last = await change();
+  node.replica.applyAll([{ type: 'skipVersions', time: 2e12 }]);
+  const version = await change();
+  await node.read(A, `/self?applied=${last + 1}`);
+  expect(await stateOf(last)).not.toBe('applied');
+  expect(await stateOf(version)).toBe('delivered');
+  await take(A, 'applied');
+  expect([version, await stateOf(version)]).toEqual([2e14, 'applied']);
 });
 
 test('a claim stays with its host when the address changes hands', async () => {

@@ -1,3 +1,4 @@
+import { MIN_SKIP } from '@metad/kv-store/internal';
 import type { ClusterRecord } from '../../access/cluster-record.ts';
 import { CommandError, conflict, EXIT } from '../../framework/command-error.ts';
 import {
@@ -163,7 +164,10 @@ function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup
     return `${has} of the cluster ${data.cluster}, but the backup is of another cluster. The writes that the backup lacks will be lost.`;
   if (data.version > backup.version)
     return `${has}, but the backup has only version ${backup.version}. The writes in between will be lost.`;
-  if (data.version + data.unapplied > backup.version)
+  // One of the entries may skip versions.
+  const maySkip =
+    data.unapplied > 0 && data.cluster === backup.cluster && backup.version - data.version >= MIN_SKIP;
+  if (maySkip || data.version + data.unapplied > backup.version)
     return `${has}, and further entries in its log. Any writes among them will be lost.`;
   if (data.cluster !== backup.cluster || backup.term === undefined) return null;
   // A log from a later term has all committed writes of the backup. So the backup's further versions never committed,
