@@ -50,6 +50,24 @@ test('the work of a write includes the history that its conditions search', () =
   expect([rowsIf('/a/0'), rowsIf('/a')]).toEqual([2, Infinity]);
 });
 
+test('the work of a write includes the rows of a branch for which the history has no answer', () => {
+  const state = open();
+  applyCommands(
+    state,
+    { type: 'setFeatureLevel', level: 10 },
+    merge('/small', 8),
+    merge('/large', 5 * MAX_ROWS),
+  );
+  const { version } = state;
+  applyCommands(state, merge(`/${'x'.repeat(1000)}`, 1100));
+  const rowsIf = (path: string) => {
+    const preconditions = [{ type: 'unchangedSince', tree: 'data', path, version } as const];
+    return state.rowsOf(encodeCommand({ ...merge('/a', 1), preconditions }));
+  };
+  expect(rowsIf('/small')).toBeLessThan(10);
+  expect(rowsIf('/large')).toBe(Infinity);
+});
+
 test('entries that are large only together are applied in several turns of the event loop', async () => {
   const state = open();
   const entries = ['/a', '/b', '/c'].map((branch, i) => commandEntry(i + 2, merge(branch, 40)));

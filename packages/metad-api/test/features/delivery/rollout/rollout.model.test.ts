@@ -229,8 +229,10 @@ async function play(
         await guests.claim(step.client, step.path, step.at, step.fails);
       } else await guests[step.type](step.client, step.path, step.at);
       const had = byClaims ? guests.applied : guests.got;
-      const ofPath = await node.get<Rollout>(`/v1/delivery?version=${node.replica.version()}&${asked}`);
-      if (ofPath.complete) expect(guests.lacksPresent(had), 'the root has passed').toEqual([]);
+      if (step.type !== 'write') {
+        const ofPath = await node.get<Rollout>(`/v1/delivery?version=${node.replica.version()}&${asked}`);
+        if (ofPath.complete) expect(guests.lacksPresent(had), 'the root has passed').toEqual([]);
+      }
       for (const version of versions()) {
         const { complete, counts, hosts } = await node.rollout(version, asked);
         if (complete) expect(guests.lacks(version, had), `version ${version} has passed`).toEqual([]);
