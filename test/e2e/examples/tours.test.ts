@@ -155,6 +155,14 @@ async function waitAndWrite(reader: Reader, next: string): Promise<void> {
   expect(waiting.log).toBe('2.5.0');
 }
 
+/** Starts a learner, follows the steps up to the one that contains `next`, and stops the learner. */
+async function readFromLearner(reader: Reader, next: string, voterPort: number): Promise<void> {
+  const learner = reader.inAnotherTerminal('metad');
+  await reader.runUpTo(next);
+  expect(await learner.end('SIGINT')).toEqual({ code: 0, signal: null });
+  await reader.untilMetric(voterPort, 'metad_invited_learners 0');
+}
+
 // Without node 1, the first endpoint of metadctl and of the client is gone.
 test.for(isLong ? [1, 2, 3] : [1])(
   'the README and then the guide print what they show, if node %i leads',
@@ -164,7 +172,10 @@ test.for(isLong ? [1, 2, 3] : [1])(
     // A search by name could find the nodes of another cluster, such as those of other tests.
     const kills = reader.stepsLeft.filter(({ command }) => command.includes('kill'));
     expect(kills.map(({ command }) => command)).toEqual(['kill -9 $(cat .metad/leader.pid)']);
-    await waitAndWrite(reader, 'metadctl undo');
+    await waitAndWrite(reader, 'member invite');
+    await readFromLearner(reader, 'user-data', 9611);
+    // The guide starts from the sample data.
+    await reader.run('metadctl put /clusters/shop/release 2.4.1');
     await waitAndWrite(reader, 'metadctl delete');
     await reader.runUpTo('kill -9');
 
@@ -176,10 +187,7 @@ test.for(isLong ? [1, 2, 3] : [1])(
     // The id of an ended process may be reused.
     expect(existsSync(reader.pidFile) && readFileSync(reader.pidFile, 'utf8')).not.toBe(pid);
 
-    const learner = reader.inAnotherTerminal('metad');
-    await reader.runUpTo('MetadClient');
-    expect(await learner.end('SIGINT')).toEqual({ code: 0, signal: null });
-    await reader.untilMetric(leader === 1 ? 9612 : 9611, 'metad_invited_learners 0');
+    await readFromLearner(reader, 'MetadClient', leader === 1 ? 9612 : 9611);
 
     const program = reader.inAnotherTerminal('node');
     await expect.poll(() => program.log).toMatch(/^\d+ 2\.6\.0\n/);
