@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 )
 
@@ -13,21 +14,20 @@ type snapshot struct {
 	cursor string
 }
 
-// export returns a deep copy of the state, so that a caller who modifies it cannot corrupt the base of the next patch.
-func (s snapshot) export() State {
-	s.Value = merged(nil, s.Value)
-	return s.State
-}
-
-// merged applies a JSON Merge Patch (RFC 7396) without modifying the target.
+// merged applies a JSON Merge Patch (RFC 7396) without modifying the target. It copies only the branches that it changes.
 func merged(target, patch any) any {
 	edits, isTree := patch.(Tree)
 	if !isTree {
 		return patch
 	}
 	old, _ := target.(Tree)
-	result := make(Tree, max(len(old), len(edits)))
-	maps.Copy(result, old)
+	if len(edits) == 0 && old != nil {
+		return old
+	}
+	result := maps.Clone(old)
+	if result == nil {
+		result = Tree{}
+	}
 	for name, edit := range edits {
 		if edit == nil {
 			delete(result, name)
@@ -53,6 +53,9 @@ func appendChanges(paths []string, before, after any, path string) []string {
 		if before != after {
 			return append(paths, cmp.Or(path, "/"))
 		}
+		return paths
+	}
+	if reflect.ValueOf(old).UnsafePointer() == reflect.ValueOf(present).UnsafePointer() {
 		return paths
 	}
 	for name, member := range present {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"strings"
 	"testing"
 
 	"metad/integrations/internal/fakenode"
@@ -21,22 +22,24 @@ func enveloping(version int, base, fields string) fakenode.State {
 	}}
 }
 
-func TestPatchesGiveWholeValuesThatBelongToTheCaller(t *testing.T) {
+func TestPatchesGiveWholeValuesAndLeaveEarlierOnesUnchanged(t *testing.T) {
 	node := fakenode.Start(t, enveloping(1, "", `"value":{"a":{"x":"1","y":"2"},"b":"3","keep":{"k":"4"}}`))
 	w := watchOf(t, node)
 	first, err := w.Read(t.Context(), Claim{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	delete(first.Value.(Tree)["keep"].(Tree), "k")
 	node.Set(enveloping(2, "c1", `"base":"c1","patch":{"a":{"x":null},"b":{"c":"5"}}`))
 	second := Tree{"a": Tree{"y": "2"}, "b": Tree{"c": "5"}, "keep": Tree{"k": "4"}}
 	expectNext(t, w, State{Version: 2, Value: second})
-	if got, want := ChangedPaths(first.Value, second), []string{"/a/x", "/b", "/keep/k"}; !reflect.DeepEqual(got, want) {
+	if got, want := ChangedPaths(first.Value, second), []string{"/a/x", "/b"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("the changed paths are %v; want %v", got, want)
 	}
 	node.Set(enveloping(3, "c2", `"base":"c2","patch":{}`))
 	expectNext(t, w, State{Version: 3, Value: second})
+	if reflect.ValueOf(w.last.Value.(Tree)["keep"]).UnsafePointer() != reflect.ValueOf(first.Value.(Tree)["keep"]).UnsafePointer() {
+		t.Error("an unchanged branch was copied")
+	}
 }
 
 func TestAnUnusablePatchLeadsToAWholeRead(t *testing.T) {
@@ -46,6 +49,27 @@ func TestAnUnusablePatchLeadsToAWholeRead(t *testing.T) {
 		expectNext(t, w, State{Version: 1, Value: Tree{"a": "1"}})
 		node.Set(enveloping(2, "c1", fields))
 		expectNext(t, w, State{Version: 2, Value: "whole"})
+	}
+}
+
+// BenchmarkOneChangedValue compares a patch with a whole read of 20,000 values.
+func BenchmarkOneChangedValue(b *testing.B) {
+	hosts := make([]string, 2000)
+	for i := range hosts {
+		hosts[i] = fmt.Sprintf(`"i-%d":{"a":"1","b":"2","c":"3","d":"4","e":"5","f":"6","g":"7","h":"8","i":"9","j":"0"}`, i)
+	}
+	var base snapshot
+	for _, fields := range []string{`"value":{` + strings.Join(hosts, ",") + `}`, `"patch":{"i-7":{"a":"2"}},"base":"c"`} {
+		r := response{status: http.StatusOK, body: []byte(`{"version":1,"stale":false,"access":"own","cursor":"c",` + fields + `}`)}
+		b.Run(fields[1:6], func(b *testing.B) {
+			for b.Loop() {
+				next, err := r.envelopedState(base)
+				if err != nil {
+					b.Fatal(err)
+				}
+				base = next
+			}
+		})
 	}
 }
 

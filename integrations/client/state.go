@@ -83,13 +83,16 @@ func (r response) envelopedState(base snapshot) (snapshot, error) {
 		if _, isTree := base.Value.(Tree); !isTree || base.cursor == "" || envelope.Base != base.cursor {
 			return snapshot{}, errors.New("the response has a patch for another base than the client's copy")
 		}
+		if !isValue(envelope.Patch, true) {
+			return snapshot{}, errNoValue
+		}
 		envelope.Value = merged(base.Value, envelope.Patch)
 	}
 	isMissing := r.status == http.StatusNotFound
 	if err != nil || envelope.Version == nil || envelope.Stale == nil || isMissing != (envelope.Value == nil) {
 		return snapshot{}, fmt.Errorf("the response has status %d, but the body is not the expected JSON envelope with a version and a value", r.status)
 	}
-	if !isMissing && !isValue(envelope.Value) {
+	if !isMissing && envelope.Patch == nil && !isValue(envelope.Value, false) {
 		return snapshot{}, errNoValue
 	}
 	state := State{Version: *envelope.Version, Value: envelope.Value, Stale: *envelope.Stale}
@@ -108,15 +111,16 @@ func (r response) envelopedState(base snapshot) (snapshot, error) {
 
 var errNoValue = errors.New("the response has a value that is neither a string nor nested objects of strings")
 
-func isValue(value any) bool {
+// isValue checks a value, or a patch, in which null removes a name.
+func isValue(value any, isPatch bool) bool {
 	tree, isTree := value.(Tree)
 	for _, member := range tree {
-		if !isValue(member) {
+		if !isValue(member, isPatch) {
 			return false
 		}
 	}
 	_, isText := value.(string)
-	return isTree || isText
+	return isTree || isText || isPatch && value == nil
 }
 
 func (r response) refusal() error {

@@ -18,7 +18,8 @@ const staleWait = 5 * time.Second
 const renewHeader = "X-Metad-Renew"
 
 // Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is bootstrapped again.
-// It downloads only what has changed, but returns whole values, which belong to the caller. It is not safe for concurrent use.
+// It downloads only what has changed, but returns whole values. They share their unchanged branches, so the
+// caller may keep them but must not modify them. It is not safe for concurrent use.
 type Watch struct {
 	client *Client
 	path   string
@@ -102,7 +103,7 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		w.client.options.Log.Warn("no node is up to date, so the metadata may be stale", "path", w.path, "version", best.Version)
 	}
 	w.last = *best
-	return best.export(), nil
+	return best.State, nil
 }
 
 func (w *Watch) readFrom(ctx context.Context, node *node, claim Claim) (snapshot, error) {
@@ -170,7 +171,7 @@ func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, ren
 			w.failures++
 		} else if !state.Stale && w.isProven {
 			w.last = state
-			return state.export(), nil
+			return state.State, nil
 		}
 	}
 	// The first failover has no pause.

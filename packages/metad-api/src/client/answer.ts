@@ -27,6 +27,11 @@ export function isMetadataValue(document: unknown): document is MetadataValue {
   return isTree(document, 0, isString);
 }
 
+/** Like `isMetadataValue`, but also accepts null, with which a patch removes a name. */
+export function isMetadataPatch(document: unknown): boolean {
+  return isTree(document, 0, (leaf) => leaf === null || isString(leaf));
+}
+
 /**
  * Like `isMetadataValue`, but also accepts a list of paths that a mapping key merges. It stays an array, so that a
  * program can write back what it has read.

@@ -2,6 +2,7 @@ import {
   type AttemptResult,
   classifyState,
   done,
+  isMetadataPatch,
   isMetadataValue,
   type MetadataState,
   type MetadataTree,
@@ -16,7 +17,7 @@ export interface Copy {
   readonly value: MetadataTree;
 }
 
-/** A state from a response to `patch=true`. Its value may share branches with the previous copy. */
+/** A state from a response to `patch=true`. Its value is frozen, and shares its unchanged branches with the previous copy. */
 export interface Patched {
   readonly state: MetadataState;
   readonly copy: Copy | null;
@@ -34,10 +35,9 @@ export function classifyPatched(
   if (!result.value.found) return done({ state: result.value, copy: null, isWhole: true });
   const { cursor, base, patch, value: whole }: Readonly<Record<string, unknown>> = Object(result.value.value);
   const isWhole = patch === undefined;
-  const value = isWhole
-    ? whole
-    : old !== null && base === old.cursor && isTree(patch) && merged(old.value, patch);
-  if (!isMetadataValue(value))
+  const fits = old !== null && base === old.cursor && isTree(patch) && isMetadataPatch(patch);
+  const value = isWhole ? isMetadataValue(whole) && frozen(whole) : fits && merged(old.value, patch);
+  if (value === false)
     return unusable(
       isWhole ? 'sent a body that is not a tree of strings' : 'sent a patch that does not fit its base',
     );
@@ -45,16 +45,37 @@ export function classifyPatched(
   return done({ state: { ...result.value, value }, copy, isWhole });
 }
 
-/** Applies a JSON Merge Patch (RFC 7396) without modifying the target. Names are sorted, as in a node's response. */
-function merged(target: unknown, patch: unknown): unknown {
+function frozen(value: MetadataValue): MetadataValue {
+  if (isTree(value)) for (const child of Object.values(Object.freeze(value))) frozen(child);
+  return value;
+}
+
+/**
+ * Applies a JSON Merge Patch (RFC 7396), and copies only the branches that it changes. Returns the target itself if nothing
+ * changes. Names are sorted, as in a node's response.
+ */
+function merged(target: MetadataValue | undefined, patch: MetadataValue): MetadataValue {
   if (!isTree(patch)) return patch;
-  const fields = new Map<string, unknown>(isTree(target) ? Object.entries(target) : []);
-  for (const [name, edit] of Object.entries<unknown>(patch)) {
-    if (edit === null) fields.delete(name);
-    else fields.set(name, merged(fields.get(name), edit));
+  const old = isTree(target) ? target : {};
+  const edits = new Map<string, MetadataValue | undefined>();
+  for (const [name, edit] of Object.entries<MetadataValue | null>(patch)) {
+    const value = edit === null ? undefined : merged(childOf(old, name), edit);
+    if (value !== childOf(old, name)) edits.set(name, value);
   }
-  // Unlike an assignment, `fromEntries` treats `__proto__` as an ordinary name.
-  return Object.fromEntries([...fields].sort(([a], [b]) => (a < b ? -1 : 1)));
+  if (edits.size === 0) return Object.freeze(old);
+  const added = [...edits.keys()].filter((name) => !Object.hasOwn(old, name));
+  const names = added.length === 0 ? Object.keys(old) : [...Object.keys(old), ...added].sort();
+  // Without a prototype, `__proto__` is an ordinary name.
+  const result: Record<string, MetadataValue> = Object.create(null);
+  for (const name of names) {
+    const value = edits.has(name) ? edits.get(name) : old[name];
+    if (value !== undefined) result[name] = value;
+  }
+  return Object.freeze(Object.setPrototypeOf(result, Object.prototype));
+}
+
+function childOf(tree: MetadataTree, name: string): MetadataValue | undefined {
+  return Object.hasOwn(tree, name) ? tree[name] : undefined;
 }
 
 /**
@@ -68,9 +89,10 @@ export function changedPaths(before: MetadataValue | undefined, after: MetadataV
 function* differences(before: unknown, after: unknown, path: string): Generator<string> {
   if (before === after) return;
   if (isTree(before) && isTree(after)) {
-    const [old, present] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
-    for (const name of new Set([...old.keys(), ...present.keys()]))
-      yield* differences(old.get(name), present.get(name), `${path}/${name}`);
+    for (const name of Object.keys(after))
+      if (childOf(before, name) !== after[name])
+        yield* differences(childOf(before, name), after[name], `${path}/${name}`);
+    for (const name of Object.keys(before)) if (!Object.hasOwn(after, name)) yield `${path}/${name}`;
     return;
   }
   // On the manage port, the layers of a mapping key are an array.

@@ -207,8 +207,8 @@ class Watcher {
       if (changed !== null) {
         this.#quickAnswers = 0;
         this.#yieldedVersion = changed.version;
-        // The caller may modify its value, which must not affect the copy that the next patch applies to.
-        return structuredClone(changed);
+        // The manage port's values are not frozen, so that a program can edit them and write them back.
+        return this.#options.tree === undefined ? changed : structuredClone(changed);
       }
       if (wasHeld) continue;
       this.#quickAnswers += 1;
@@ -281,7 +281,7 @@ class Watcher {
     if (!this.#isLongPoll) return 'changed';
     const { state, isWhole } = outcome.value;
     if ('unchanged' in state) return 'unchanged';
-    if (!this.#isKnown(state)) return 'changed';
+    if (!this.#isKnown(state, isWhole)) return 'changed';
     return isWhole && this.#copy !== null ? 'resent' : 'unchanged';
   }
 
@@ -344,8 +344,8 @@ class Watcher {
   }
 
   /** Remembers the state in a response. Returns it if it differs from the last one, else null. */
-  #note({ state, copy }: Seen): MetadataState | null {
-    const isKnown = 'unchanged' in state || this.#isKnown(state);
+  #note({ state, copy, isWhole }: Seen): MetadataState | null {
+    const isKnown = 'unchanged' in state || this.#isKnown(state, isWhole);
     this.#connection.noteVersion(state.version);
     this.#version = Math.max(this.#version ?? 0, state.version);
     if ('unchanged' in state) return null;
@@ -360,8 +360,9 @@ class Watcher {
    * Whether the caller already has this state. A node may send an unchanged state: on a time-out, or when it no longer knows the
    * changes since a version.
    */
-  #isKnown(state: MetadataState): boolean {
+  #isKnown(state: MetadataState, isWhole: boolean): boolean {
     if (this.#value === undefined) return this.#version !== null && state.version <= this.#version;
+    if (!isWhole && state.found) return state.value === this.#value;
     return changedPaths(this.#value ?? undefined, state.found ? state.value : undefined).length === 0;
   }
 

@@ -20,20 +20,23 @@ async function watchOf(...responses: string[]) {
   return { bases, next: async () => Object((await watch.next()).value).value };
 }
 
-test('a watch applies patches, and yields whole values that belong to the caller', async () => {
+test('a watch applies patches, and yields frozen values that share their unchanged branches', async () => {
   const { bases, next } = await watchOf(
     '"value":{"b":{"x":"1","y":"2"},"c":"3","keep":{"k":"4"}}',
-    '"base":"c1","patch":{}',
+    '"base":"c1","patch":{"b":{"x":"1","toString":null}}',
     '"base":"c2","patch":{"b":{"x":null},"c":{"d":"5"},"__proto__":{"p":"6"},"a":"7"}',
   );
   const first = await next();
-  first.keep.k = 'modified';
   const second = await next();
   expect(JSON.stringify(second)).toBe(
     '{"__proto__":{"p":"6"},"a":"7","b":{"y":"2"},"c":{"d":"5"},"keep":{"k":"4"}}',
   );
   expect(first.b).toEqual({ x: '1', y: '2' });
-  expect(changedPaths(first, second)).toEqual(['/__proto__', '/a', '/b/x', '/c', '/keep/k']);
+  expect(changedPaths(first, second)).toEqual(['/__proto__', '/a', '/b/x', '/c']);
+  expect(second.keep).toBe(first.keep);
+  for (const branch of [first, first.keep, second, second.b, second.c])
+    expect(Object.isFrozen(branch)).toBe(true);
+  expect(Object.getPrototypeOf(second)).toBe(Object.prototype);
   expect(bases).toEqual([null, 'c1', 'c2']);
 });
 
