@@ -23,6 +23,17 @@ function isSurrogate(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdfff;
 }
 
+/** A binary search for the first item that matches. All later items must match too. Returns the length if none does. */
+export function firstIndexWhere<T>(items: readonly T[], matches: (item: T) => boolean): number {
+  let [from, to] = [0, items.length];
+  while (from < to) {
+    const middle = (from + to) >> 1;
+    if (matches(items[middle] as T)) to = middle;
+    else from = middle + 1;
+  }
+  return from;
+}
+
 /** Compares two items, like the argument of `Array.sort`. */
 type Compare<T> = (a: T, b: T) => number;
 

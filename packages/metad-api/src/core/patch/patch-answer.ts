@@ -1,12 +1,11 @@
 import type { Version } from '@metad/kv-store';
-import { segmentsOf } from '@metad/kv-store/internal';
-import { BoundedCache } from '../bounded-cache.ts';
-import { type Answer, bytesIn, shareable } from '../http/answer.ts';
+import { ROOT, segmentsOf } from '@metad/kv-store/internal';
+import { type Answer, type Body, bytesIn, shareable } from '../http/answer.ts';
 import { NO_STORE } from '../http/headers.ts';
-import type { Document } from '../render/document.ts';
-import { writeJson } from '../render/json-writer.ts';
+import { BodyBuilder } from '../render/body-builder.ts';
+import { JsonWriter } from '../render/json-writer.ts';
+import type { Edits } from '../view/difference.ts';
 import type { ClientCopy } from './client-copy.ts';
-import type { Edits } from './difference.ts';
 
 /** Marks an `Answer` whose body is a patch. The client gets that body within an envelope or an event. */
 const MERGE_PATCH = 'application/merge-patch+json';
@@ -39,58 +38,66 @@ export function patchStreamEvent(answer: Answer, version: Version, copy: ClientC
   return typeof body === 'string' ? [start + body + end] : [start, ...body, end];
 }
 
-/** Renders the patches of one version. Clients with equal edits share one response, whatever their mappings and rules are. */
-export class PatchAnswers {
-  readonly #version: Version;
-  /** By the paths of the edits. The values may be large, and are usually the very same strings, so they compare quickly. */
-  readonly #byPaths: BoundedCache<{ readonly edits: Edits; readonly answer: Answer }>;
-
-  constructor(version: Version, maxCharacters: number) {
-    this.#version = version;
-    this.#byPaths = new BoundedCache({ maxWeight: maxCharacters });
-  }
-
-  of(edits: Edits): Answer {
-    let key = '';
-    for (const path of edits.keys()) key += `${path}/`;
-    const known = this.#byPaths.get(key);
-    if (known !== undefined && isSame(known.edits, edits)) return known.answer;
-    const text = writeJson(documentOf(edits), { pretty: false });
-    const length = bytesIn(text);
-    const body = shareable({ body: text, length });
-    const answer = {
-      status: 200,
-      contentType: MERGE_PATCH,
-      body,
-      length,
-      version: this.#version,
-      headers: NO_STORE,
-    };
-    this.#byPaths.set(key, { edits, answer }, 256 + key.length + length);
-    return answer;
-  }
+/** Renders the edits of a source. The fields of the root have no braces, because `/self` may follow them. */
+export function renderEdits(edits: Edits, isRoot: boolean): Body {
+  const writer = new JsonWriter({ pretty: false });
+  writeNested(writer, edits, (value) => writer.scalar(value));
+  const body = isRoot ? writer.take().slice(1, -1) : writer.take();
+  return shareable({ body, length: bytesIn(body) });
 }
 
-function isSame(a: Edits, b: Edits): boolean {
-  for (const [path, value] of a) if (b.get(path) !== value) return false;
-  return a.size === b.size;
+/** Joins rendered edits, by their paths in the document. Large ones are not copied. */
+export function patchAnswer(parts: ReadonlyMap<string, Body>, root: Body | null, version: Version): Answer {
+  const writer = new JsonWriter({ pretty: false });
+  const builder = new BodyBuilder();
+  const addPart = (body: Body): void => {
+    builder.add(writer.take());
+    builder.add(body);
+  };
+  writeNested(writer, parts, addPart, () => {
+    if (root === null) return;
+    writer.item();
+    addPart(root);
+  });
+  builder.add(writer.take());
+  const { length } = builder;
+  return {
+    status: 200,
+    contentType: MERGE_PATCH,
+    body: builder.finish(),
+    length,
+    version,
+    headers: NO_STORE,
+  };
 }
 
-type Branch = Map<string, Document>;
-
-function documentOf(edits: Edits): Document {
-  const root: Branch = new Map();
-  for (const [path, value] of edits) {
+/** Writes the objects that contain these paths. `writeFirst` may add fields to the outermost object. */
+function writeNested<T>(
+  writer: JsonWriter,
+  values: ReadonlyMap<string, T>,
+  writeValue: (value: T) => void,
+  writeFirst?: () => void,
+): void {
+  const only = values.get(ROOT);
+  if (only !== undefined) {
+    writeValue(only);
+    return;
+  }
+  const open: string[] = [];
+  writer.beginObject();
+  writeFirst?.();
+  // In this order, the paths below a branch follow each other.
+  for (const [path, value] of [...values].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const names = segmentsOf(path);
     const last = names.pop() ?? '';
-    let branch = root;
-    for (const name of names) {
-      const known = branch.get(name);
-      const child: Branch = known instanceof Map ? known : new Map();
-      branch.set(name, child);
-      branch = child;
+    for (; open.some((name, i) => name !== names[i]); open.pop()) writer.endObject();
+    for (const name of names.slice(open.length)) {
+      writer.name(name);
+      writer.beginObject();
+      open.push(name);
     }
-    branch.set(last, value);
+    writer.name(last);
+    writeValue(value);
   }
-  return root;
+  for (let depth = open.length; depth >= 0; depth -= 1) writer.endObject();
 }

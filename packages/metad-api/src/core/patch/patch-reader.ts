@@ -1,12 +1,13 @@
 import { type StateSource, type Version, version } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
-import type { Answer } from '../http/answer.ts';
+import { joinPath, ROOT, type StateView } from '@metad/kv-store/internal';
+import type { Answer, Body } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { CacheNotes, EnvelopeNotes } from '../read/cache-notes.ts';
 import { renderResult } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
-import { finishWithin, MAX_STEPS_AT_ONCE, nextTurn } from '../steps.ts';
+import { MAX_STEPS_AT_ONCE, nextTurn, QUERY_COST, StepMeter } from '../steps.ts';
 import { bootAt, seedPath } from '../view/cloud-init.ts';
+import { PATCH_LIMITS } from '../view/difference.ts';
 import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { type LeafPages, LeafReader } from '../view/leaf-reader.ts';
@@ -16,9 +17,9 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import { mayHaveOtherName } from '../wait/handover.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { ClientCopy } from './client-copy.ts';
-import { Difference, type Edits } from './difference.ts';
-import { isEmptyPatch } from './patch-answer.ts';
-import { SharedPages, SharedReads } from './shared-reads.ts';
+import { isEmptyPatch, patchAnswer } from './patch-answer.ts';
+import { OVERHEAD, SharedPages, SharedReads } from './shared-reads.ts';
+import { changedPartsOf, type Part, type SourcePatch, sourcePatchOf } from './source-patch.ts';
 
 /** `patch`, or why a client that has requested a patch gets the whole document. docs/api.md explains each reason. */
 const RESULTS = [
@@ -64,11 +65,10 @@ interface ReaderParts {
   readonly entitlements: Entitlements;
 }
 
-/** A patch without nulls is a part of the document. Up to this size, it is not worth a read to see if it is all of it. */
-const UNCHECKED_BYTES = 1024;
 /** The size of `"a":"",`. */
 const MIN_LEAF_BYTES = 7;
-const JOBS_PER_TURN = 64;
+/** Each changed part of a document searches the changes since the base, so a large mapping needs a limit. */
+const MAX_SEARCHED_CHANGES = 200_000;
 
 /**
  * Builds the patch from a client's copy to the newest state. It needs the names of the changed leaves, which the change feed
@@ -163,6 +163,7 @@ export class PatchReader {
    */
   async #buildLater(jobs: readonly QueuedJob[], state: StateSource): Promise<void> {
     const { feed, feedCatchUp } = this.#parts;
+    const meter = new StepMeter();
     const cursor = state.openCursor();
     try {
       const pinned = cursor.view.version();
@@ -171,7 +172,7 @@ export class PatchReader {
         // The other jobs depend on this wait, so it must not end when the first client disconnects.
         if (i === 0)
           await feedCatchUp.reaches(pinned, { claimant: job.requester.claimant, onGone: neverGone });
-        else if (i % JOBS_PER_TURN === 0) await nextTurn();
+        else if (meter.shouldYieldAfter(2 * QUERY_COST)) await nextTurn();
         const isKnown = pinned <= feed.publishedVersion;
         job.outcome.resolve(
           isKnown ? cursor.read((view) => this.#build(job, this.#pagesOf(view))) : 'unknown_changes',
@@ -196,41 +197,55 @@ export class PatchReader {
     if (access === null || bootAt(entitlement, path) !== null || seedPath(entitlement, path) !== path)
       return 'not_branch';
     if (shared.erasedAt > base) return 'erased';
-    const difference = new Difference({
-      access,
-      pages,
-      mayHaveChanged: (paths) => feed.latest.concernsPaths(paths, since),
-      someLeaf: (visit) =>
-        feed.someChangeAfter(
-          since,
-          (change) =>
-            change.type === 'data' &&
-            change.version <= now &&
-            change.paths.some((leaf, i) => visit(leaf, i < change.appeared)),
-        ),
+    const parts = changedPartsOf(entitlement, path, (paths) => feed.latest.concernsPaths(paths, since));
+    if (parts.length * feed.countAfter(since) > MAX_SEARCHED_CHANGES) return 'too_large';
+    const found: PartPatch[] = [];
+    let [edits, bytes, steps] = [0, 0, 0];
+    for (const part of parts) {
+      if (steps > MAX_STEPS_AT_ONCE) return 'too_large';
+      const patch = sourcePatchOf(part, { access, since, feed, pages });
+      steps += patch.steps;
+      edits += patch.edits;
+      bytes += patch.valueBytes;
+      if (edits > PATCH_LIMITS.maxLeaves || bytes > PATCH_LIMITS.maxBytes) return 'too_large';
+      // The document itself has vanished, or has become a value.
+      if (part.at === ROOT && patch.isReplacement) return 'not_branch';
+      if (patch.edits > 0) found.push({ part, patch });
+    }
+    const answer = answerOf(found, shared);
+    // A patch without nulls is a part of its document. The other checks are shared, unless a source has shrunk a lot.
+    const isEachSmaller = found.every(({ part, patch }) => {
+      if (part.isRoot) return patch.isSmaller === true;
+      const isIt = patch.isSmaller ?? isSmaller(patch.length, pages, entitlement, joinPath(path, part.at));
+      if (!pages.isIncomplete) patch.isSmaller = isIt;
+      return isIt;
     });
-    const { fault } = finishWithin(difference.find(entitlement, path), MAX_STEPS_AT_ONCE) ?? TOO_LARGE;
-    if (fault !== null) return fault;
-    const { edits } = difference;
-    const answer = shared.answers.of(edits);
-    return isSmaller(answer, edits, { pages, entitlement, path }) ? answer : 'not_smaller';
+    return isEachSmaller || isSmaller(answer.length, pages, entitlement, path) ? answer : 'not_smaller';
   }
 }
 
 const neverGone = () => (): void => undefined;
-const TOO_LARGE = { fault: 'too_large' } as const;
 
-/** Whether a patch is smaller than its document. It reads no more of the document than the size of the patch. */
-function isSmaller(
-  { length }: Answer,
-  edits: Edits,
-  {
-    pages,
-    entitlement,
-    path,
-  }: { readonly pages: LeafPages; readonly entitlement: Entitlement; readonly path: string },
-): boolean {
-  if (length <= UNCHECKED_BYTES && ![...edits.values()].includes(null)) return true;
+interface PartPatch {
+  readonly part: Part;
+  readonly patch: SourcePatch;
+}
+
+/** Clients with equal parts share one response, whatever else their mappings and rules contain. */
+function answerOf(found: readonly PartPatch[], { answers, version }: SharedReads): Answer {
+  let key = '';
+  for (const { part, patch } of found) key += `${patch.id}${part.at}//`;
+  const known = answers.get(key);
+  if (known !== undefined) return known;
+  const bodies = new Map<string, Body>();
+  for (const { part, patch } of found) if (!part.isRoot) bodies.set(part.at, patch.body);
+  const answer = patchAnswer(bodies, found.find(({ part }) => part.isRoot)?.patch.body ?? null, version);
+  answers.set(key, answer, 4 * OVERHEAD + key.length + answer.length);
+  return answer;
+}
+
+/** Whether a patch is smaller than the document at `path`. It reads no more of the document than the size of the patch. */
+function isSmaller(length: number, pages: LeafPages, entitlement: Entitlement, path: string): boolean {
   const reader = new LeafReader(pages, { maxLeaves: length / MIN_LEAF_BYTES, maxBytes: length });
   const document = readMetadataAtOnce(reader, entitlement, path, null);
   if (document === null || document.type === 'missing') return document === null;

@@ -1,26 +1,30 @@
 import type { Leaf, Version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
+import type { Answer } from '../http/answer.ts';
 import type { LeafPages } from '../view/leaf-reader.ts';
-import { PatchAnswers } from './patch-answer.ts';
+import type { SharedChanges, SourcePatch } from './source-patch.ts';
 
 /** The capacity of each cache. */
 const MAX_CHARACTERS = 8 * 1024 * 1024;
 /** The estimated memory of a page or a leaf, besides its text. */
-const OVERHEAD = 64;
+export const OVERHEAD = 64;
 
 /** What the patches of one version share. One change may wake thousands of clients, which all need the same rows. */
 export class SharedReads {
   readonly version: Version;
   /** The version of the last erase; 0 for none. */
   readonly erasedAt: number;
-  readonly answers: PatchAnswers;
+  readonly changes = new BoundedCache<SharedChanges>({ maxWeight: MAX_CHARACTERS });
+  readonly patches = new BoundedCache<SourcePatch>({ maxWeight: MAX_CHARACTERS });
+  readonly answers = new BoundedCache<Answer>({ maxWeight: MAX_CHARACTERS });
+  /** Numbers the changes and the patches, for the keys of what is derived from them. */
+  lastId = 0;
   readonly pages = new BoundedCache<Leaf[]>({ maxWeight: MAX_CHARACTERS });
 
   constructor(view: StateView) {
     this.version = view.version();
     this.erasedAt = Number(view.setting(ERASED_SETTING) ?? 0);
-    this.answers = new PatchAnswers(this.version, MAX_CHARACTERS);
   }
 }
 

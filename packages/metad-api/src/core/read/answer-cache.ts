@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
-import { isAtOrBelow } from '@metad/kv-store/internal';
 import { STATUS_OF } from '../http/problem.ts';
 import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { Entitlement } from '../view/entitlements.ts';
@@ -88,7 +87,7 @@ export function fragmentHash(key: string): number {
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */
 const OVERHEAD_BYTES = 200;
 
-type KnownChanges = Pick<ChangeFeed, 'publishedVersion' | 'covers' | 'someChangeAfter'>;
+type KnownChanges = Pick<ChangeFeed, 'publishedVersion' | 'covers' | 'someLeaf'>;
 
 /** With more changed children, one read of the whole branch is cheaper than a query for each. */
 const MAX_CHANGED_CHILDREN = 64;
@@ -199,13 +198,8 @@ export class AnswerCache {
     if (version > feed.publishedVersion || !feed.covers(fragment.readAt)) return null;
     const changed = new Set<string>();
     const addLeaf = (leaf: string): boolean =>
-      isAtOrBelow(leaf, path) &&
-      (leaf === path || changed.add(nameBelow(leaf, path)).size > MAX_CHANGED_CHILDREN);
-    const isUnusable = feed.someChangeAfter(
-      fragment.readAt,
-      (change) => change.type === 'data' && change.paths.some(addLeaf),
-    );
-    return isUnusable ? null : { part: fragment.part, changed };
+      leaf === path || changed.add(nameBelow(leaf, path)).size > MAX_CHANGED_CHILDREN;
+    return feed.someLeaf([path], fragment.readAt, addLeaf) ? null : { part: fragment.part, changed };
   }
 
   /** Returns the size that a fragment had when it was last read, even if it is outdated; 0 if it is unknown. */

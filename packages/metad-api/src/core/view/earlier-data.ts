@@ -1,6 +1,6 @@
 import type { Leaf } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
-import { compareUtf8 } from '../sort.ts';
+import { compareUtf8, firstIndexWhere } from '../sort.ts';
 import type { LeafPages } from './leaf-reader.ts';
 
 /** Stands for an old value that is not known. It is a lone surrogate, so it equals no stored value. */
@@ -29,11 +29,5 @@ export function withEarlierLeaves(view: LeafPages, paths: readonly string[]): Le
 
 /** The index of the first of the sorted paths that comes after `path`. */
 function indexAfter(paths: readonly string[], path: string): number {
-  let [from, to] = [0, paths.length];
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if (compareUtf8(paths[middle] ?? '', path) > 0) to = middle;
-    else from = middle + 1;
-  }
-  return from;
+  return firstIndexWhere(paths, (one) => compareUtf8(one, path) > 0);
 }

@@ -1,7 +1,7 @@
 import type { Leaf } from '@metad/kv-store';
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import { MISSING, type ReadResult, resultOfLeaves, type Tree } from '../render/read-result.ts';
-import { compareUtf8 } from '../sort.ts';
+import { compareUtf8, firstIndexWhere } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { BootViews } from './boot-views.ts';
@@ -92,13 +92,7 @@ function* readRoot(reader: LeafReader, entitlement: Entitlement): Steps<ReadResu
 function inserted(leaves: readonly Leaf[], others: readonly Leaf[]): readonly Leaf[] {
   const [first] = leaves;
   if (first === undefined) return others;
-  let from = 0;
-  let to = others.length;
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if (compareUtf8(others[middle]?.[0] ?? '', first[0]) < 0) from = middle + 1;
-    else to = middle;
-  }
+  const from = firstIndexWhere(others, ([path]) => compareUtf8(path, first[0]) >= 0);
   return others.slice(0, from).concat(leaves, others.slice(from));
 }
 

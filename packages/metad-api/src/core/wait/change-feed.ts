@@ -2,6 +2,7 @@ import type { AppliedBatch, Change, Version } from '@metad/kv-store';
 import { MIN_SKIP, type SkippedVersions, type StateView } from '@metad/kv-store/internal';
 import type { Replica } from '../replica.ts';
 import { ChangeWindow, type LatestChanges, type NamedChange, type WindowLimits } from './change-window.ts';
+import { type LeafVisitor, someLeafAt } from './changed-leaves.ts';
 
 /**
  * Publishes the changes that this node has applied to the caches, long polls and streams of this package. It is their
@@ -99,6 +100,21 @@ export class ChangeFeed {
   /** Whether `matches` returns true for a change after `since`. Only valid if `covers(since)`. */
   someChangeAfter(since: Version, matches: (change: NamedChange) => boolean): boolean {
     return this.#window.some(since, matches);
+  }
+
+  /**
+   * Whether `matches` returns true for a leaf at or below one of the paths that changed after `since`, oldest change first.
+   * Changes elsewhere cost next to nothing. Only valid if `covers(since)`.
+   */
+  someLeaf(paths: readonly string[], since: Version, matches: LeafVisitor): boolean {
+    const changed = paths.filter((path) => this.latest.concernsPaths([path], since));
+    const isIn = (change: NamedChange): boolean =>
+      change.type === 'data' && changed.some((path) => someLeafAt(change, path, matches));
+    return changed.length > 0 && this.#window.some(since, isIn);
+  }
+
+  countAfter(since: Version): number {
+    return this.#window.countAfter(since);
   }
 
   /** The newest change of each path and client. Only valid for queries about a version for which `covers` is true. */

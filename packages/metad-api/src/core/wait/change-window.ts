@@ -1,5 +1,6 @@
 import type { Change, Version } from '@metad/kv-store';
 import { PROFILES, parentOf } from '@metad/kv-store/internal';
+import { firstIndexWhere } from '../sort.ts';
 import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 export interface WindowLimits {
@@ -67,6 +68,10 @@ export class ChangeWindow {
     return false;
   }
 
+  countAfter(since: Version): number {
+    return this.#changes.length - this.#firstAfter(since);
+  }
+
   get #length(): number {
     return this.#changes.length - this.#head;
   }
@@ -92,17 +97,12 @@ export class ChangeWindow {
     this.#coversSince = version;
   }
 
-  /** A binary search: versions never decrease along the window. */
+  /** Versions never decrease along the window. */
   #firstAfter(since: Version): number {
-    let low = this.#head;
-    let high = this.#changes.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const change = this.#changes[middle];
-      if (change !== undefined && change.version > since) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return Math.max(
+      this.#head,
+      firstIndexWhere(this.#changes, ({ version }) => version > since),
+    );
   }
 }
 

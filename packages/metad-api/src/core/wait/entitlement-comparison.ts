@@ -4,13 +4,12 @@ import { isSameResult, type ReadResult } from '../render/read-result.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { BootViews } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
-import { withEarlierLeaves } from '../view/earlier-data.ts';
+import { type ChangedLeaves, Difference, readerBefore } from '../view/difference.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { type LeafPages, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
 import { mappingPart, type QueryScope, scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
-import { classifyLayerChanges } from './shadowed-changes.ts';
 
 /**
  * The two views to compare. A client saw `path` at version `since` under the entitlement `before`. It now sees the path
@@ -26,11 +25,10 @@ interface ViewPair {
 /** `undecided`: a layer changed, and its old state is unknown until all changes in the view are published. */
 export type ComparisonResult = 'same' | 'changed' | 'undecided';
 
-/** Changed leaves, and whether each one existed before. */
-type ChangedLeaves = ReadonlyMap<string, boolean>;
-
 /** With more changed leaves in its layers, a client is assumed to see a change. */
 const MAX_LAYER_CHANGES = 1000;
+/** This many comparisons of paths take as long as reading a leaf. */
+const PATH_CHECKS_PER_LEAF = 16;
 
 /** The changes that have led to the data in a view. */
 export interface DataChanges {
@@ -48,13 +46,7 @@ export interface DataChanges {
 export function publishedChanges(feed: ChangeFeed, version: Version): DataChanges {
   return {
     isAhead: version > feed.publishedVersion,
-    someLeaf: (interests, since, isSeen) =>
-      feed.latest.concernsPaths(interests, since) &&
-      feed.someChangeAfter(
-        since,
-        (change) =>
-          change.type === 'data' && change.paths.some((leaf, i) => isSeen(leaf, i < change.appeared)),
-      ),
+    someLeaf: (interests, since, isSeen) => feed.someLeaf(interests, since, isSeen),
   };
 }
 
@@ -137,39 +129,35 @@ export class EntitlementComparison {
   }
 
   /**
-   * Decides by the paths of the changed leaves whether changes in layers are visible. Returns null if the whole
+   * Decides along the paths of the changed leaves whether changes in layers are visible. Returns null if the whole
    * responses must be compared.
    */
   #checkLayers(
-    { before: { access } }: ViewPair,
+    { before }: ViewPair,
     { layered }: QueryScope,
     existed: ChangedLeaves,
   ): ComparisonResult | null {
-    const [earlier, present] = [this.#readerBefore(existed), new LeafReader(this.#view, METADATA_LIMITS)];
-    const classified = finishWithin(
-      classifyLayerChanges(layered, { access, existed, earlier, present }),
-      MAX_STEPS_AT_ONCE,
-    );
-    this.#steps += earlier.steps + present.steps;
-    if (classified === null || classified.effect === 'unclear') return null;
-    return classified.effect === 'seen' ? 'changed' : 'same';
+    const maxSteps = this.#steps + MAX_STEPS_AT_ONCE;
+    for (const source of layered) {
+      if (before.access === null || this.#steps > maxSteps) return null;
+      const difference = new Difference(source, before.access, this.#view, 0);
+      const found = finishWithin(difference.find(existed), MAX_STEPS_AT_ONCE);
+      this.#steps += difference.steps;
+      this.count(existed.size / PATH_CHECKS_PER_LEAF);
+      if (difference.edits.size > 0) return 'changed';
+      if (found === null || found.isOverLimit) return null;
+    }
+    return 'same';
   }
 
   #compareAnswers({ path, before, after }: ViewPair, existed: ChangedLeaves): ComparisonResult {
     if (mappingPart(before, path) !== mappingPart(after, path)) return 'changed';
-    const oldResult = this.#read(this.#readerBefore(existed), before, path);
+    const oldResult = this.#read(readerBefore(this.#view, existed, METADATA_LIMITS), before, path);
     const newResult = oldResult && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
     // A result too large for one turn is considered different. An unnecessary response is harmless.
     return oldResult !== null && newResult !== null && isSameResult(oldResult, newResult)
       ? 'same'
       : 'changed';
-  }
-
-  #readerBefore(existed: ChangedLeaves): LeafReader {
-    const { old = [], appeared } = Object.groupBy(existed.keys(), (leaf) =>
-      existed.get(leaf) ? 'old' : 'appeared',
-    );
-    return new LeafReader(withEarlierLeaves(this.#view, old), METADATA_LIMITS, new Set(appeared));
   }
 
   #read(reader: LeafReader, entitlement: Entitlement, path: string): ReadResult | null {

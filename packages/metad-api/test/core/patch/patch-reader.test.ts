@@ -1,7 +1,9 @@
 import { writeOf } from '@metad/kv-store';
 import { StateView } from '@metad/kv-store/internal';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { MetadSettings } from '../../../src/core/settings.ts';
+import { Access } from '../../../src/core/view/access.ts';
+import { Difference } from '../../../src/core/view/difference.ts';
 import { settle, TestNode } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
 
@@ -232,4 +234,95 @@ test('members with private keys share one read of a changed value, however large
     expect(await poll.json()).toMatchObject({ patch: { hosts: { 999: { ip: '2' } } } });
   expect(pages).toHaveBeenCalledTimes(1);
   pages.mockRestore();
+});
+
+/** 40 members with 20 values each. Returns a function that reads the next patch of each member. */
+async function membersWith(grantOf: (own: string) => { mapping: object; rules?: Record<string, number> }) {
+  const node = new TestNode();
+  const ids = Array.from({ length: 40 }, (_, i) => `10.1.1.${i}`);
+  const each = (value: (id: string) => unknown) => Object.fromEntries(ids.map((id) => [id, value(id)]));
+  await node.write(
+    'PUT',
+    '/v1/data/hosts',
+    each(() => ({ token: 's', list: Array(19).fill(LONG) })),
+  );
+  const grant = (id: string) => grantOf(`/hosts/${id}`);
+  await node.write(
+    'PUT',
+    '/v1/mapping',
+    each((id) => grant(id).mapping),
+  );
+  const rulesOf = (id: string) => Object.entries(grant(id).rules ?? { '/hosts': 1 });
+  await node.write(
+    'PUT',
+    '/v1/rule',
+    each((id) => rulesOf(id).map(([path, mode]) => ({ path, mode }))),
+  );
+  const readAll = (bases: Envelope[]) =>
+    Promise.all(
+      ids.map(
+        (id, i) => node.json(`/self?patch=true&base=${bases[i]?.cursor ?? ''}`, id) as Promise<Envelope>,
+      ),
+    );
+  const first = await readAll([]);
+  onTestFinished(() => void vi.restoreAllMocks());
+  return { node, ids, each, patches: async () => (await readAll(first)).map(({ patch }) => patch) };
+}
+
+test('a patch looks only at its own leaves of a write for many guests', async () => {
+  const { node, each, patches } = await membersWith((own) => ({ mapping: { own } }));
+  const write = writeOf([
+    {
+      type: 'merge',
+      tree: 'data',
+      leaves: Object.keys(each(String)).map((id) => [`/hosts/${id}/token`, id]),
+    },
+  ]);
+  const [change] = node.replica.applyAll([write]).changes;
+  const paths = Object(change).paths;
+  let lookups = 0;
+  const count = (target: string[], key: string | symbol) => {
+    lookups += 1;
+    return Reflect.get(target, key);
+  };
+  Object(change).paths = new Proxy(paths, { get: count });
+  expect(await patches()).toEqual(Object.values(each((token) => ({ own: { token } }))));
+  expect(lookups).toBeGreaterThan(40);
+  expect(lookups).toBeLessThan((40 * 40) / 2);
+});
+
+test('members with private keys share the difference of a branch, except for what only one may read', async () => {
+  const { node, ids, each, patches } = await membersWith((own) => ({
+    mapping: { hosts: '/hosts' },
+    rules: { '/hosts': 1, '/hosts/*/token': 0, [own]: 1 },
+  }));
+  const common = each((id) => ({ list: { ...Array(5).fill(id + LONG) } }));
+  await node.write('PUT', '/v1/data/hosts', common);
+  await node.write('PUT', '/v1/data/hosts/10.1.1.7/token', 't');
+  const find = vi.spyOn(Difference.prototype, 'find');
+  const ofSeven = { ...common, '10.1.1.7': { ...Object(common['10.1.1.7']), token: 't' } };
+  expect(await patches()).toEqual(ids.map((id) => ({ hosts: id === '10.1.1.7' ? ofSeven : common })));
+  // The first attempt of each finds that the rows are not cached.
+  expect(find.mock.calls.length).toBeLessThanOrEqual(4);
+});
+
+test('members with equal rules share removals, and check no leaf of their own', async () => {
+  const { node, ids, patches } = await membersWith((own) => ({ mapping: { hosts: '/hosts', own } }));
+  await node.write('DELETE', '/v1/data/hosts?subs=10.1.1.1,10.1.1.2,10.1.1.3');
+  const allows = vi.spyOn(Access.prototype, 'allows');
+  const hosts = { '10.1.1.1': null, '10.1.1.2': null, '10.1.1.3': null };
+  expect(await patches()).toEqual(ids.map((id) => (id in hosts ? { hosts, own: null } : { hosts })));
+  expect(allows.mock.calls.length).toBeLessThan((40 * 60) / 4);
+});
+
+test('the work for a mapping with many layered keys has a limit, even if no change is visible', async () => {
+  const { node, read, resultOf } = await following();
+  const values = (text: string) => Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`k${i}`, text]));
+  await node.write('PUT', '/v1/data/hosts', { low: values('1'), high: values('2') });
+  const keys = Array.from({ length: 100 }, (_, i) => [`k${i}`, ['/hosts/low', '/hosts/high']]);
+  await node.write('PUT', '/v1/mapping', { [CLIENT]: Object.fromEntries(keys) });
+  const [all, one] = [await read(''), await read('', '/self/k0')];
+  await node.write('PUT', '/v1/data/hosts/low', values('3'));
+  expect(await resultOf(all.cursor)).toBe('too_large');
+  expect((await read(one.cursor, '/self/k0')).patch).toEqual({});
 });

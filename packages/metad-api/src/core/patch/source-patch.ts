@@ -1,0 +1,131 @@
+import type { Version } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
+import { type Body, bytesIn } from '../http/answer.ts';
+import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
+import type { Access } from '../view/access.ts';
+import { Difference, PATCH_LIMITS, type Source } from '../view/difference.ts';
+import type { Entitlement } from '../view/entitlements.ts';
+import { belowSelf, findMapped, type MappedPath, SELF } from '../view/mapping.ts';
+import { describeRules } from '../view/rule-keys.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import { renderEdits } from './patch-answer.ts';
+import { OVERHEAD, type SharedPages } from './shared-reads.ts';
+
+/** A source of a document, and the path at which the document shows it. */
+export interface Part extends Source {
+  readonly at: string;
+  /** In the document `/`, a mapping hides the data at `/self`. */
+  readonly hidesSelf?: boolean;
+}
+
+/** The leaves of a source that have changed since a version, and whether each one existed then. Some may be forbidden. */
+export interface SharedChanges {
+  readonly id: number;
+  readonly leaves: readonly (readonly [leaf: string, didExist: boolean])[];
+}
+
+/** The rendered edits of one source. */
+export interface SourcePatch {
+  readonly id: number;
+  readonly body: Body;
+  readonly length: number;
+  /** Infinite if the edits exceed the limits. */
+  readonly edits: number;
+  readonly valueBytes: number;
+  /** What it cost to find the edits: see `StepMeter`. */
+  readonly steps: number;
+  /** Whether the source has vanished, or is a value. */
+  readonly isReplacement: boolean;
+  /** Whether the patch is no larger than the source; null until that is checked. */
+  isSmaller: boolean | null;
+}
+
+interface Reading {
+  readonly access: Access;
+  readonly since: Version;
+  readonly feed: ChangeFeed;
+  readonly pages: SharedPages;
+}
+
+/** Checking this many leaves costs less than describing the rules. */
+const FEW_LEAVES = 8;
+
+/**
+ * Returns the patch of one part of a document. It is found and rendered once for all clients with the same rules there.
+ * Without removals and layers, it is enough that their rules allow the same changed leaves, as is usual for the members of a
+ * cluster that each have a private key. Each cache key describes everything that the patch was derived from.
+ */
+export function sourcePatchOf(part: Part, reading: Reading): SourcePatch {
+  const { access, pages } = reading;
+  const { shared } = pages;
+  const { id, leaves } = changesOf(part, reading);
+  const keyOfRules = (): string =>
+    id + JSON.stringify(part.targets.map((target) => describeRules(access.match(target))));
+  const ofRules = leaves.length > FEW_LEAVES ? shared.patches.get(keyOfRules()) : undefined;
+  if (ofRules !== undefined) return ofRules;
+  const hidden: number[] = [];
+  const readable = leaves.filter(([leaf], i) => access.allows(leaf) || !hidden.push(i));
+  const keyOfLeaves = `${id} ${hidden.join()}`;
+  const keep = (key: string, patch: SourcePatch): SourcePatch => {
+    if (!pages.isIncomplete) shared.patches.set(key, patch, 4 * OVERHEAD + key.length + patch.length);
+    return patch;
+  };
+  const known = shared.patches.get(keyOfLeaves) ?? shared.patches.get(keyOfRules());
+  if (known !== undefined) return leaves.length > FEW_LEAVES ? keep(keyOfRules(), known) : known;
+  const difference = new Difference(part, access, pages);
+  const isFound =
+    readable.length <= PATCH_LIMITS.maxLeaves &&
+    finishWithin(difference.find(new Map(readable)), MAX_STEPS_AT_ONCE)?.isOverLimit === false;
+  const values = [...difference.edits.values()];
+  const body = isFound ? renderEdits(difference.edits, part.isRoot === true) : '';
+  shared.lastId += 1;
+  return keep(difference.dependsOnOtherLeaves ? keyOfRules() : keyOfLeaves, {
+    id: shared.lastId,
+    body,
+    length: bytesIn(body),
+    edits: isFound ? values.length : Number.POSITIVE_INFINITY,
+    valueBytes: values.reduce((sum, value) => sum + (value?.length ?? 0), 0),
+    steps: difference.steps + leaves.length / (4 * MAX_STEP_LEAVES),
+    isReplacement: difference.edits.has(ROOT),
+    isSmaller: values.includes(null) ? null : true,
+  });
+}
+
+function changesOf(part: Part, { access, since, feed, pages: { shared } }: Reading): SharedChanges {
+  const { targets, below, hidesSelf } = part;
+  const searched = targets.flatMap((target) => access.searchPaths(target));
+  const key = JSON.stringify([since, below, hidesSelf, targets, searched]);
+  const known = shared.changes.get(key);
+  if (known !== undefined) return known;
+  const existed = new Map<string, boolean>();
+  feed.someLeaf(searched, since, (leaf, hasAppeared, changedAt) => {
+    if (changedAt > shared.version) return true;
+    if (!existed.has(leaf) && !(hidesSelf && isAtOrBelow(leaf, SELF))) existed.set(leaf, !hasAppeared);
+    return false;
+  });
+  shared.lastId += 1;
+  const changes = { id: shared.lastId, leaves: [...existed] };
+  shared.changes.set(key, changes, key.length + OVERHEAD * (1 + existed.size));
+  return changes;
+}
+
+/** The groups of a mapping are shown even if they are empty, so only the parts of a document can change. */
+export function changedPartsOf(
+  { mapping }: Entitlement,
+  path: string,
+  mayHaveChanged: (paths: readonly string[]) => boolean,
+): readonly Part[] {
+  const isRoot = path === ROOT;
+  const mapped: MappedPath =
+    isRoot || isAtOrBelow(path, SELF)
+      ? findMapped(mapping, isRoot ? ROOT : belowSelf(path))
+      : { type: 'key', targets: [path], below: ROOT };
+  if (mapped.type === 'key')
+    return mayHaveChanged(mapped.targets) ? [{ targets: mapped.targets, below: mapped.below, at: ROOT }] : [];
+  const parts: Part[] = [];
+  for (const { key, targets } of mapped.type === 'group' ? mapped.keys : [])
+    if (mayHaveChanged(targets)) parts.push({ targets, below: ROOT, at: isRoot ? SELF + key : key });
+  if (isRoot && mayHaveChanged([ROOT]))
+    parts.push({ targets: [ROOT], below: ROOT, at: ROOT, isRoot, hidesSelf: mapping !== null });
+  return parts;
+}
