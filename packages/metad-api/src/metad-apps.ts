@@ -56,6 +56,7 @@ import { GatewayQueries } from './features/gateways/status/gateway-queries.ts';
 import { GatewayWatch } from './features/gateways/status/gateway-watch.ts';
 import { Inventories } from './features/gateways/status/inventories.ts';
 import { readEnrollment } from './features/gateways/status/refused-vms.ts';
+import { HistoryIndexes } from './features/history/history-index.ts';
 import { HistoryWaits } from './features/history/history-waits.ts';
 import { readPastTree } from './features/history/past-tree.ts';
 import { preview } from './features/history/preview.ts';
@@ -273,6 +274,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 
   // The manage API.
   const historyWaits = new HistoryWaits(core);
+  const historyIndexes = new HistoryIndexes(core.feed);
   const routeParts: RouteParts = {
     ...parts,
     restoreHold,
@@ -281,11 +283,12 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     gatewayWatch,
     historyWaits,
     rolloutWaits: new RolloutWaits(core),
+    historyIndexes,
     isolationWarnings: new IsolationWarnings(feed),
     scans: new Scans(replica.state, feed),
     reviewWrite: (write) => reviewWrite(write, routeParts),
     preview: (write) => preview(write, routeParts),
-    readPastTree,
+    readPastTree: (...query) => readPastTree(...query, historyIndexes),
   };
   const manage = createManageApp({
     guard: dependencies.guard,
@@ -367,6 +370,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 interface RouteParts extends DeliveryParts, GatewayParts, SessionRouteParts {
   readonly isolationWarnings: IsolationWarnings;
   readonly historyWaits: HistoryWaits;
+  readonly historyIndexes: HistoryIndexes;
 }
 
 function addFeatureRoutes(app: PortApp, { treeKinds, hasOwnTokens }: RouteContext, parts: RouteParts): void {

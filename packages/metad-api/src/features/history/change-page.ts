@@ -15,6 +15,7 @@ import {
   presentDocument,
   priorDocument,
 } from './changes.ts';
+import type { HistoryIndexes } from './history-index.ts';
 import type { RequestedScope } from './history-scope.ts';
 
 export interface ChangeQuery {
@@ -47,7 +48,11 @@ const REMOVED = 1;
  * Reads the versions after `from`, oldest first. A page ends before a version that can't be listed, and the next page
  * is refused.
  */
-export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Checked<Page<Document>>> {
+export function* readChangePage(
+  view: StateView,
+  query: ChangeQuery,
+  indexes: HistoryIndexes,
+): Steps<Checked<Page<Document>>> {
   const { from } = query;
   if (from > view.version())
     return mustListAgain(
@@ -57,7 +62,7 @@ export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Chec
   if (view.skippedVersions().has(from))
     return mustListAgain(`the cluster was restored, reverted or replaced since version ${from}`);
   if (from < view.historyStart()) return mustListAgain(`version ${from} is no longer kept`);
-  const found = yield* collect(view, query);
+  const found = yield* collect(view, query, indexes);
   if (found.type === 'problem') return found;
   const page: Page<Document> = { changes: [], next: from };
   const meter = new StepMeter();
@@ -74,16 +79,18 @@ export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Chec
   return ok({ ...page, next: found.value.next });
 }
 
-/** Finds the versions of a page. It reads on beyond them, until it knows the successor of each of their changes. */
-function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<Checked<Page<ListedVersion>>> {
+/** Finds the versions of a page, and the successor of each of their changes. */
+function* collect(
+  view: StateView,
+  { scope, from, limit }: ChangeQuery,
+  indexes: HistoryIndexes,
+): Steps<Checked<Page<ListedVersion>>> {
   const page: Page<ListedVersion> = { changes: [], next: from };
   /** The last change of each path in the page, until its successor is known. */
   const newest = new Map<string, Edit>();
   const meter = new StepMeter();
   for (const entry of entriesAfter(view, from)) {
-    const isFull = page.changes.length >= limit;
-    if (isFull && newest.size === 0) break;
-    if (isRepair(entry) || (entry.changes === null && (yield* mayConcern(view, entry, scope, meter)))) {
+    if (yield* hidesChanges(view, entry, scope, meter)) {
       for (const edit of newest.values()) edit.successor = 'unknown';
       if (page.changes.length > 0) break;
       // The damaged node may have sent wrong changes, or versions that the cluster has used for others.
@@ -98,23 +105,61 @@ function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<C
       const key = keyOf(change.kind, change.path);
       const previous = newest.get(key);
       if (previous !== undefined) previous.successor = change;
-      newest.delete(key);
-      if (isFull) continue;
       const edit: Edit = { version: entry.version, change, successor: 'none' };
       newest.set(key, edit);
       edits.push(edit);
     }
     if (edits.length > 0) page.changes.push({ ...entry, edits });
-    if (!isFull) page.next = entry.version;
-    if (!isFull && page.changes.length === limit) yield* dropKnownResults(view, page, newest, meter);
+    page.next = entry.version;
+    if (page.changes.length === limit) {
+      yield* dropKnownResults(view, page, newest, meter);
+      if (newest.size > 0) yield* findSuccessors(view, { scope, from: page.next, limit }, newest, indexes);
+      break;
+    }
     if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
   }
   return ok(page);
 }
 
+/** Whether a version may have changed the scope in a way that the history does not list. */
+function* hidesChanges(
+  view: StateView,
+  entry: HistoryEntry,
+  scope: RequestedScope,
+  meter: StepMeter,
+): Steps<boolean> {
+  return isRepair(entry) || (entry.changes === null && (yield* mayConcern(view, entry, scope, meter)));
+}
+
+/** Finds the successors in the versions after `from`. */
+function* findSuccessors(
+  view: StateView,
+  { scope, from }: ChangeQuery,
+  edits: ReadonlyMap<string, Edit>,
+  indexes: HistoryIndexes,
+): Steps<void> {
+  const meter = new StepMeter();
+  const open = [...edits.values()];
+  const index = yield* indexes.after(view, from, (found) => {
+    open.length = 1 + open.findLastIndex(({ change }) => found.next(change, from, found.to) === undefined);
+    return open.length === 0;
+  });
+  let gap: Version | undefined;
+  for (const { version } of index.gaps) {
+    if (version <= from || version > view.version() || gap !== undefined) continue;
+    for (const entry of view.history({ before: version, limit: 1 }))
+      if (yield* hidesChanges(view, entry, scope, meter)) gap = version;
+  }
+  for (const edit of edits.values()) {
+    edit.successor =
+      index.next(edit.change, from, gap ?? view.version()) ?? (gap === undefined ? 'none' : 'unknown');
+    if (meter.shouldYieldAfter(1)) yield;
+  }
+}
+
 /**
- * Ends the search for the successors of removals, and of changes whose result is still stored. Most of these have none, so each
- * page would read the whole rest of the history.
+ * Ends the search for the successors of removals, and of changes whose result is still stored. These results are
+ * known even if a later version does not list its changes.
  */
 function* dropKnownResults(
   view: StateView,

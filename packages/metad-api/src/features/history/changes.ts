@@ -20,7 +20,7 @@ import type { Problem } from '../../core/http/problem.ts';
 import { type Document, isScalar, record } from '../../core/render/document.ts';
 import { writeJson } from '../../core/render/json-writer.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
-import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import { MAX_STEP_LEAVES, QUERY_COST } from '../../core/steps.ts';
 import { recordDocument } from './records.ts';
 
 // The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
@@ -34,37 +34,13 @@ export interface HistoryScope {
   covers(change: HistoryChange): boolean;
 }
 
-/** Visits all changes after a version, newest first. Returns a problem if some of them are no longer kept, else null. */
-export function* visitChangesAfter(
-  view: StateView,
-  since: Version,
-  visit: (changedAt: Version, change: HistoryChange) => void,
-): Steps<Problem | null> {
-  const start = view.historyStart();
-  if (start > since) return noLongerKept(since, start);
-  const skipped = findSkipped(view, since);
-  if (skipped !== null) return skipped;
-  const meter = new StepMeter();
-  for (const { version, changes } of entriesOf(view)) {
-    if (version <= since) return null;
-    // Without this change, the state before it can't be reconstructed.
-    if (changes === null) return tooLargeToKeep(version, since);
-    if (meter.shouldYieldAfter(QUERY_COST)) yield;
-    for (const change of changes) {
-      visit(version, change);
-      if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
-    }
-  }
-  return null;
-}
-
 export function findSkipped(view: StateView, version: Version): Problem | null {
   if (!view.skippedVersions().has(version)) return null;
   const message = `version ${version} is not available: it is from before a restore, or the cluster has skipped that number`;
   return { reason: 'noLongerKept', message };
 }
 
-function tooLargeToKeep(tooLarge: Version, version: Version): Problem {
+export function tooLargeToKeep(tooLarge: Version, version: Version): Problem {
   return {
     reason: 'noLongerKept',
     message:
@@ -73,22 +49,11 @@ function tooLargeToKeep(tooLarge: Version, version: Version): Problem {
   };
 }
 
-function noLongerKept(version: Version, oldest: Version): Problem {
+export function noLongerKept(version: Version, oldest: Version): Problem {
   return {
     reason: 'noLongerKept',
     message: `version ${version} is no longer kept; the oldest available version is ${oldest}`,
   };
-}
-
-/** The history in a view, newest first. Reads one entry at a time, as a single one may be very large. */
-export function* entriesOf(view: StateView): Generator<HistoryEntry, void, undefined> {
-  let before: Version | null = null;
-  for (;;) {
-    const [entry]: HistoryEntry[] = view.history({ before, limit: 1 });
-    if (entry === undefined) return;
-    yield entry;
-    before = versionOf(entry.version - 1);
-  }
 }
 
 /** The history after a version, oldest first. */
@@ -97,12 +62,14 @@ export function* entriesAfter(view: StateView, from: Version): Generator<History
     yield* view.history({ before: at, limit: 1 });
 }
 
-/** The history, then the older versions that can still be undone although the history no longer has them. */
-export function* entriesWithUndoable(view: StateView): Generator<HistoryEntry, void, undefined> {
-  yield* entriesOf(view);
-  let before: Version | null = null;
-  for (;;) {
-    const [entry]: HistoryEntry[] = view.undoableBeforeHistory({ before, limit: 1 });
+/**
+ * The history from a version down, and then the older versions that can still be undone although the history no longer has
+ * them. Reads one entry at a time, as a single one may be very large.
+ */
+export function* entriesDownFrom(view: StateView, newest: Version): Generator<HistoryEntry, void, undefined> {
+  for (let before = newest; ; ) {
+    const page = { before, limit: 1 };
+    const entry = view.history(page)[0] ?? view.undoableBeforeHistory(page)[0];
     if (entry === undefined) return;
     yield entry;
     before = versionOf(entry.version - 1);
@@ -124,61 +91,22 @@ export function charactersIn({ path, before }: HistoryChange): number {
 
 type Kind = HistoryChange['kind'];
 
-/** The value of a path before it changed. */
-export interface PriorValue {
-  /** The version of the first change after the requested version. */
-  readonly changedAt: Version;
-  readonly kind: Kind;
-  readonly path: string;
-  /** The value at the path itself before that change. Null if it had none. */
-  readonly value: string | null;
-  /** If true, the path had a value, but `/v1/erase` has removed it from the history. `value` is then null. */
-  readonly isErased: boolean;
-}
-
 /** The problem of a read of `version` that needs a value that was erased. */
-export function erasedFrom(version: Version, { path, changedAt }: PriorValue): Problem {
+export function erasedFrom(
+  version: Version,
+  { path, changedAt }: { readonly path: string; readonly changedAt: Version },
+): Problem {
   return {
     reason: 'noLongerKept',
     message: `version ${version} is not available for this path: the value that ${path} had before version ${changedAt} was erased`,
   };
 }
 
-/**
- * Collects the values that changed paths had at one version. That is the value before the first change after the version.
- * Changes can be added in any order.
- */
-export class PastValues {
-  readonly #version: Version;
-  readonly #priors = new Map<string, PriorValue>();
-
-  constructor(version: Version) {
-    this.#version = version;
-  }
-
-  add(changedAt: HistoryEntry['version'], { kind, path, before, isErased }: HistoryChange): void {
-    if (changedAt <= this.#version) return;
-    const key = keyOf(kind, path);
-    const known = this.#priors.get(key);
-    if (known !== undefined && known.changedAt <= changedAt) return;
-    this.#priors.set(key, { changedAt, kind, path, value: before, isErased: isErased === true });
-  }
-
-  /** Returns undefined if the path has not changed since the version. Its current value is then also its past value. */
-  get(kind: Kind, path: string): PriorValue | undefined {
-    return this.#priors.get(keyOf(kind, path));
-  }
-
-  all(): IterableIterator<PriorValue> {
-    return this.#priors.values();
-  }
-}
-
 export function keyOf(kind: Kind, path: string): string {
   return `${kind} ${path}`;
 }
 
-type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
+export type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
 
 /**
  * Returns the present content of a changed path: its value (even if leaves below hide it), its list of rules, or its

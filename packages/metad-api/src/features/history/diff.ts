@@ -3,7 +3,7 @@ import type { StateView } from '@metad/kv-store/internal';
 import { badParameter, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { cursorOf, nameIn } from '../../core/manage/base/common.ts';
 import { type Document, record } from '../../core/render/document.ts';
-import { compareUtf8, sorted } from '../../core/sort.ts';
+import { firstIndexWhere } from '../../core/sort.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
 import {
   ChangeList,
@@ -13,13 +13,10 @@ import {
   type HistoryScope,
   isSameDocument,
   lengthOf,
-  PastValues,
   presentDocument,
   priorDocument,
-  visitChangesAfter,
 } from './changes.ts';
-
-type Place = { readonly kind: string; readonly path: string };
+import { byPath, type HistoryIndexes, type Place } from './history-index.ts';
 
 export interface DiffQuery {
   readonly scope: HistoryScope;
@@ -50,56 +47,48 @@ export function readDiffCursor(query: {
 }
 
 /** Lists the paths that differ between two versions. Changes in between that were undone are not listed. */
-export function* readDiff(view: StateView, query: DiffQuery): Steps<Checked<Document>> {
-  const { scope, from } = query;
-  const atFrom = new PastValues(from);
-  const atTo = query.to === null ? null : new PastValues(query.to);
-  const problem = yield* visitChangesAfter(view, from, (changedAt, change) => {
-    if (!scope.covers(change) || (query.after !== null && byPath(change, query.after) <= 0)) return;
-    atFrom.add(changedAt, change);
-    atTo?.add(changedAt, change);
-  });
-  if (problem !== null) return refuse(problem);
-  const to = query.to ?? view.version();
+export function* readDiff(
+  view: StateView,
+  query: DiffQuery,
+  indexes: HistoryIndexes,
+): Steps<Checked<Document>> {
+  const { scope, from, limit } = query;
+  const [present, to] = [view.version(), query.to ?? view.version()];
+  const found = yield* indexes.complete(view, from);
+  if (found.type === 'problem') return found;
   const skipped = findSkipped(view, to);
   if (skipped !== null) return refuse(skipped);
-  for (const prior of atFrom.all()) {
-    const later = atTo?.get(prior.kind, prior.path);
-    // The path did not change between the two versions, so its value does not matter.
-    if (later?.changedAt === prior.changedAt) continue;
-    if (prior.isErased) return refuse(erasedFrom(from, prior));
-    if (later?.isErased) return refuse(erasedFrom(to, later));
-  }
-  const { listed, cutAfter } = yield* differences(view, { from: atFrom, to: atTo }, query.limit);
-  const cursor = cutAfter && cursorOf(`${from} ${to} ${cutAfter.kind} ${cutAfter.path}`);
-  return ok(record({ from, to, ...listed.fields('changes'), truncated: cursor !== null, cursor }));
-}
-
-function* differences(
-  view: StateView,
-  at: { readonly from: PastValues; readonly to: PastValues | null },
-  limit: number,
-): Steps<{ readonly listed: ChangeList; readonly cutAfter: Place | null }> {
+  const index = found.value;
   const meter = new StepMeter();
-  const listed = new ChangeList();
-  let characters = 0;
-  let last: Place | null = null;
-  for (const prior of yield* sorted([...at.from.all()], byPath)) {
-    const { kind, path } = prior;
-    const before = priorDocument(kind, prior.value);
-    const later = at.to?.get(kind, path);
-    const after = later === undefined ? presentDocument(view, prior) : priorDocument(kind, later.value);
-    const length = lengthOf(before) + lengthOf(after);
-    if (meter.shouldYieldAfter(costOf(prior), length)) yield;
-    if (isSameDocument(before, after)) continue;
-    if (listed.length >= limit || characters > MAX_LISTED_CHARACTERS) return { listed, cutAfter: last };
-    characters += length;
-    listed.add(prior, { before, after });
-    last = prior;
+  const isAhead = (change: Place): boolean => query.after === null || byPath(change, query.after) > 0;
+  for (const change of index.erased) {
+    if (meter.shouldYieldAfter(1)) yield;
+    // The value of a path that did not change between the two versions does not matter.
+    const first = scope.covers(change) && isAhead(change) && index.next(change, from, to);
+    if (first === change) return refuse(erasedFrom(from, change));
+    if (first && index.next(change, to, present) === change) return refuse(erasedFrom(to, change));
   }
-  return { listed, cutAfter: null };
-}
-
-function byPath(a: Place, b: Place): number {
-  return compareUtf8(a.kind, b.kind) || compareUtf8(a.path, b.path);
+  const changes = yield* index.allNext(from, version(Math.min(to, present)));
+  const listed = new ChangeList();
+  let [characters, last] = [0, ''];
+  let cursor: string | null = null;
+  for (const change of changes.slice(firstIndexWhere(changes, isAhead))) {
+    if (meter.shouldYieldAfter(1)) yield;
+    if (!scope.covers(change)) continue;
+    const later = index.next(change, to, present);
+    const before = priorDocument(change.kind, change.before);
+    const after =
+      later === undefined ? presentDocument(view, change) : priorDocument(change.kind, later.before);
+    const length = lengthOf(before) + lengthOf(after);
+    if (meter.shouldYieldAfter(costOf(change), length)) yield;
+    if (isSameDocument(before, after)) continue;
+    if (listed.length >= limit || characters > MAX_LISTED_CHARACTERS) {
+      cursor = cursorOf(`${from} ${to} ${last}`);
+      break;
+    }
+    characters += length;
+    listed.add(change, { before, after });
+    last = `${change.kind} ${change.path}`;
+  }
+  return ok(record({ from, to, ...listed.fields('changes'), truncated: cursor !== null, cursor }));
 }

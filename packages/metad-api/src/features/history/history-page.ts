@@ -8,13 +8,13 @@ import {
   ChangeList,
   charactersIn,
   costOf,
-  entriesWithUndoable,
+  entriesDownFrom,
   isRepair,
   isSameDocument,
-  PastValues,
   presentDocument,
   priorDocument,
 } from './changes.ts';
+import type { HistoryIndex, HistoryIndexes } from './history-index.ts';
 import type { RequestedScope } from './history-scope.ts';
 
 interface HistoryQuery {
@@ -45,14 +45,18 @@ const CHANGE_OVERHEAD_CHARACTERS = 64;
  * Reads a page of the history, newest first, with the values before and after each change. The history stores only the
  * value before. The value after is the one that the next change of the path replaced, or the current one.
  */
-export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Checked<Document>> {
+export function* readHistoryPage(
+  view: StateView,
+  query: HistoryQuery,
+  indexes: HistoryIndexes,
+): Steps<Checked<Document>> {
   const present = view.version();
   const { before, scope, limit, branches } = query;
   const newest = before === null ? present : version(Math.max(0, Math.min(present, before - 1)));
-  const page = new HistoryPage({ newest, scope, limit, branches });
+  const page = new HistoryPage({ scope, limit, branches });
   const meter = new StepMeter();
-  for (const entry of entriesWithUndoable(view)) {
-    const hasUnknownChanges = entry.changes === null && entry.version <= newest;
+  for (const entry of entriesDownFrom(view, newest)) {
+    const hasUnknownChanges = entry.changes === null;
     if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
     if (hasUnknownChanges && !(yield* mayConcern(view, entry, scope, meter))) continue;
     // Versions of other authors are added without being listed. The values that they replaced are the results of older
@@ -64,12 +68,22 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
     if (meter.shouldYieldAfter(QUERY_COST + changes.length, characters)) yield;
   }
-  return ok(yield* page.document(view, query.namesOwners));
+  const after = new AfterValues(valuesAt(newest, view, yield* indexes.after(view, newest)));
+  return ok(yield* page.document(view, after, query.namesOwners));
 }
 
-/** Collects the entries of a page. Entries must be added from the newest to the oldest, from the current version on. */
+/** Returns a function that finds the value of a path at a version. Its result is undefined if the value is unknown. */
+function valuesAt(at: Version, view: StateView, index: HistoryIndex) {
+  const [unlisted] = index.unlistedBetween(at, view.version());
+  return (change: HistoryChange): Document | undefined => {
+    const later = index.next(change, at, unlisted ?? view.version());
+    if (later !== undefined) return later.isErased ? undefined : priorDocument(change.kind, later.before);
+    return unlisted === undefined ? presentDocument(view, change) : undefined;
+  };
+}
+
+/** Collects the entries of a page. Entries must be added from the newest to the oldest. */
 class HistoryPage {
-  readonly #newest: Version;
   readonly #scope: RequestedScope;
   readonly #limit: number;
   readonly #branches: HistoryQuery['branches'];
@@ -77,29 +91,16 @@ class HistoryPage {
   readonly #unlisted = new Set<Version>();
   #characters = 0;
   #hasMore = false;
-  /** The values that versions newer than the page replaced. They are the results of changes in the page. */
-  readonly #later: PastValues;
-  /** The oldest version that is newer than the page and whose changes are unknown. Infinity if there is none. */
-  #unknownFrom = Number.POSITIVE_INFINITY;
 
-  constructor(
-    options: Omit<HistoryQuery, 'before' | 'name' | 'author' | 'namesOwners'> & { readonly newest: Version },
-  ) {
+  constructor(options: Pick<HistoryQuery, 'scope' | 'limit' | 'branches'>) {
     this.#branches = options.branches;
-    this.#newest = options.newest;
     this.#scope = options.scope;
     this.#limit = options.limit;
-    this.#later = new PastValues(options.newest);
   }
 
   /** Adds an entry, which is not listed if it `isUnlisted`. Returns false when the page is complete. */
   add(entry: HistoryEntry, isUnlisted: boolean): boolean {
     const changes = entry.changes?.filter((change) => this.#scope.covers(change)) ?? null;
-    if (entry.version > this.#newest) {
-      if (changes === null) this.#unknownFrom = Math.min(this.#unknownFrom, entry.version);
-      for (const change of changes ?? []) this.#later.add(entry.version, change);
-      return true;
-    }
     const isListedRepair = isRepair(entry) && this.#scope.covers({ kind: 'data', path: ROOT, before: null });
     if (changes?.length === 0 && !isListedRepair) return true;
     if (this.#entries.length - this.#unlisted.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
@@ -112,9 +113,8 @@ class HistoryPage {
     return true;
   }
 
-  *document(view: StateView, namesOwners: boolean): Steps<Document> {
+  *document(view: StateView, after: AfterValues, namesOwners: boolean): Steps<Document> {
     const meter = new StepMeter();
-    const after = new AfterValues((change) => this.#valueAfterPage(view, change));
     const changes: Document[] = [];
     for (const entry of this.#entries) {
       const document = yield* entryDocument(entry, {
@@ -128,15 +128,6 @@ class HistoryPage {
     }
     const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
     return record({ from: view.historyStart(), changes, next });
-  }
-
-  /** The value after the newest change of a path in this page. Undefined if it is unknown. */
-  #valueAfterPage(view: StateView, change: HistoryChange): Document | undefined {
-    const { kind, path } = change;
-    const later = this.#later.get(kind, path);
-    if (later !== undefined && later.changedAt < this.#unknownFrom)
-      return later.isErased ? undefined : priorDocument(kind, later.value);
-    return this.#unknownFrom === Number.POSITIVE_INFINITY ? presentDocument(view, change) : undefined;
   }
 }
 

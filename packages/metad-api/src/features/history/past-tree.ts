@@ -4,7 +4,8 @@ import { type Checked, ok, type Problem, refuse, tooLarge } from '../../core/htt
 import { compareUtf8, sorted } from '../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import { type Branch, describeLimits, LeafReader, type ReadLimits } from '../../core/view/leaf-reader.ts';
-import { erasedFrom, PastValues, visitChangesAfter } from './changes.ts';
+import { erasedFrom } from './changes.ts';
+import type { DatedChange, HistoryIndexes } from './history-index.ts';
 
 /**
  * Reads the leaves at or below a path at an earlier version. Their paths are relative to it. The current leaves must not
@@ -14,15 +15,19 @@ export function* readPastTree(
   view: StateView,
   at: Branch & { readonly version: Version },
   limits: ReadLimits,
+  indexes: HistoryIndexes,
 ): Steps<Checked<readonly Leaf[]>> {
   const { tree, path, takes, version } = at;
-  const past = new PastValues(version);
-  const problem = yield* visitChangesAfter(view, version, (changedAt, change) => {
-    if (change.kind === tree && isAtOrBelow(change.path, path) && (takes?.(change.path) ?? true))
-      past.add(changedAt, change);
-  });
-  if (problem !== null) return refuse(problem);
-  for (const prior of past.all()) if (prior.isErased) return refuse(erasedFrom(version, prior));
+  const index = yield* indexes.complete(view, version);
+  if (index.type === 'problem') return index;
+  const meter = new StepMeter();
+  const past = new Map<string, DatedChange>();
+  for (const change of yield* index.value.allNext(version, view.version())) {
+    if (meter.shouldYieldAfter(0.25)) yield;
+    if (change.kind !== tree || !isAtOrBelow(change.path, path) || takes?.(change.path) === false) continue;
+    if (change.isErased) return refuse(erasedFrom(version, change));
+    past.set(change.path, change);
+  }
   const reader = new LeafReader(view, limits);
   const present = yield* reader.read({ tree, path, as: null, takes });
   if (reader.isOverLimit) return refuse(moreThan(limits));
@@ -38,7 +43,7 @@ export function* readPastTree(
 function* pastValues(
   view: StateView,
   at: Branch,
-  { present, past }: { readonly present: readonly Leaf[]; readonly past: PastValues },
+  { present, past }: { readonly present: readonly Leaf[]; readonly past: ReadonlyMap<string, DatedChange> },
 ): Steps<ReadonlyMap<string, string>> {
   const meter = new StepMeter();
   const values = new Map<string, string>();
@@ -48,14 +53,14 @@ function* pastValues(
   }
   // If a leaf did not exist yet, a value above it may have been visible. Such a value is not in `present`, so read it.
   const visited = new Set<string>();
-  for (const { path, value } of past.all()) {
+  for (const { path, before: value } of past.values()) {
     if (value !== null) values.set(path, value);
     else values.delete(path);
     if (meter.shouldYieldAfter(1)) yield;
     for (const above of pathsAbove(path, at.path)) {
       if (visited.has(above)) break;
       visited.add(above);
-      const unchangedValue = past.get(at.tree, above) === undefined ? view.value(at.tree, above) : undefined;
+      const unchangedValue = past.has(above) ? undefined : view.value(at.tree, above);
       if (unchangedValue !== undefined) values.set(above, unchangedValue);
       if (meter.shouldYieldAfter(QUERY_COST, unchangedValue?.length ?? 0)) yield;
     }

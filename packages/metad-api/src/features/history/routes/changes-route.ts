@@ -7,12 +7,7 @@ import type { Answer } from '../../../core/http/answer.ts';
 import { badRequest, ok } from '../../../core/http/problem.ts';
 import { findIgnoredWait, isWait, readTimeoutMs } from '../../../core/http/query-options.ts';
 import { findPathProblem } from '../../../core/http/target.ts';
-import {
-  documentAnswer,
-  documentContent,
-  type ManageParts,
-  VERSION,
-} from '../../../core/manage/base/common.ts';
+import { documentAnswer, documentContent, VERSION } from '../../../core/manage/base/common.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
 import type { ScheduledRead } from '../../../core/read/read-scheduler.ts';
 import { record } from '../../../core/render/document.ts';
@@ -26,9 +21,9 @@ import { type ChangeQuery, readChangePage } from '../change-page.ts';
 import { CHANGE } from '../changes.ts';
 import { findHistoryLack, readScope } from '../history-scope.ts';
 import type { HistoryWaits } from '../history-waits.ts';
-import { MAX_LIMIT, PARTIAL, QUERY, VERSION_CHANGES } from './history-routes.ts';
+import { type HistoryParts, MAX_LIMIT, PARTIAL, QUERY, VERSION_CHANGES } from './history-routes.ts';
 
-type Parts = ManageParts & { readonly historyWaits: HistoryWaits };
+type Parts = HistoryParts & { readonly historyWaits: HistoryWaits };
 
 const CHANGES_QUERY = QUERY.extend({
   from: VERSION.optional().describe('List the versions after this one. Default: the current version'),
@@ -136,14 +131,14 @@ async function poll(
 function readPage(
   { form, http }: RequestVariables,
   query: ChangeQuery,
-  { scheduler }: Parts,
+  { scheduler, historyIndexes }: Parts,
 ): Answer | Promise<Answer> {
   const ask = (view: StateView, version: Version): ScheduledRead => ({
     key: `${formKeyOf(form)} changes ${query.from} ${query.limit} ${query.scope.key}`,
     form,
     version,
     *read() {
-      const page = yield* readChangePage(view, query);
+      const page = yield* readChangePage(view, query, historyIndexes);
       if (page.type === 'problem') return page;
       const answer = documentAnswer(record(page.value), form, { version });
       if (page.value.changes.length === 0) emptyPages.set(answer, page.value.next);

@@ -34,9 +34,12 @@ import {
 } from '../../../core/routing/schemas.ts';
 import { CHANGE, RECORDS } from '../changes.ts';
 import { readDiff, readDiffCursor } from '../diff.ts';
+import type { HistoryIndexes } from '../history-index.ts';
 import { readHistoryPage } from '../history-page.ts';
 import { findHistoryLack, HISTORY_TREES, readScope } from '../history-scope.ts';
 import { previewOf } from '../preview.ts';
+
+export type HistoryParts = ManageParts & { readonly historyIndexes: HistoryIndexes };
 
 const STANDARD_PAGE = 100;
 export const MAX_LIMIT = 1000;
@@ -116,7 +119,7 @@ const DIFF = z.object({
 } satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */
-export function historyRoutes(app: PortApp, treeKinds: TreeKinds, parts: ManageParts): void {
+export function historyRoutes(app: PortApp, treeKinds: TreeKinds, parts: HistoryParts): void {
   historyRoute(app, ['/v1/history', 'getHistoryRoot'], treeKinds, parts);
   historyRoute(app, [`/v1/history/${REST}`, 'getHistory'], treeKinds, parts);
   diffRoute(app, treeKinds, parts);
@@ -127,7 +130,7 @@ function historyRoute(
   app: PortApp,
   [routePath, operationId]: readonly [string, string],
   treeKinds: TreeKinds,
-  { freshness, scheduler }: ManageParts,
+  { freshness, scheduler, historyIndexes }: HistoryParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -160,7 +163,11 @@ function historyRoute(
     const namesOwners = query.owners === 'true';
     const key = `history ${JSON.stringify([name, author, namesOwners])} ${before} ${limit} ${scope.value.key}`;
     return answerDocument(c, scheduler, key, (view) =>
-      readHistoryPage(view, { scope: scope.value, before, limit, branches, name, author, namesOwners }),
+      readHistoryPage(
+        view,
+        { scope: scope.value, before, limit, branches, name, author, namesOwners },
+        historyIndexes,
+      ),
     );
   });
 }
@@ -168,7 +175,7 @@ function historyRoute(
 function diffRoute(
   app: PortApp,
   treeKinds: TreeKinds,
-  { freshness, settings, scheduler }: ManageParts,
+  { freshness, settings, scheduler, historyIndexes }: HistoryParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -204,7 +211,7 @@ function diffRoute(
     const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
     const key = `diff ${from} ${to} ${query.cursor} ${limit} ${scope.value.key}`;
     return answerDocument(c, scheduler, key, (view) =>
-      readDiff(view, { scope: scope.value, from, to, after, limit }),
+      readDiff(view, { scope: scope.value, from, to, after, limit }, historyIndexes),
     );
   });
 }

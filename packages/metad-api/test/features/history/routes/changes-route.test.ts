@@ -116,7 +116,7 @@ test('a page far behind does not read the rest of the history', async () => {
   const reads = vi.spyOn(node.replica.state.read(Object.getPrototypeOf), 'history');
   onTestFinished(() => reads.mockRestore());
   expect((await changes(admin, `from=${from}&limit=3`)).changes).toEqual(all.changes.slice(0, 3));
-  expect(reads).toHaveBeenCalledTimes(5);
+  expect(reads).toHaveBeenCalledTimes(4);
 });
 
 test('writes of settings neither wake a follower nor make it list anew, even in a full state', async () => {

@@ -399,11 +399,9 @@ test('the number of large reads of the history is limited, and others wait in li
   const node = new TestNode();
   countToThousand(node, '/a');
   const cursors = new Cursors(node);
-  const targets = Array.from({ length: 4 }, (_, i) => [
-    `/v1/history/none${i}`,
-    `/v1/diff?from=1&path=/none${i}`,
-    `/v1/data?version=${i + 1}`,
-  ]).flat();
+  // Diffs and earlier versions are large only until the history is indexed.
+  const targets = Array.from({ length: 10 }, (_, i) => `/v1/history/none${i}`);
+  targets.splice(3, 0, '/v1/diff?from=1&path=/none', '/v1/data?version=1');
   const all = await Promise.all(targets.map((target) => get(node, target)));
   expect(all.map(([status]) => status)).toEqual(Array(12).fill(200));
   expect(cursors).toMatchObject({ opened: 12, open: 0, most: 8 });
