@@ -36,10 +36,12 @@ import { measureMemory } from './suites/memory.ts';
 import { measureOperator } from './suites/operator.ts';
 import { measureOverload, OVERLOAD_SERVERS } from './suites/overload.ts';
 import { measureOverwrites } from './suites/overwrites.mjs';
+import { measurePatches } from './suites/patches.ts';
 import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
 import { measureReleaseCluster } from './suites/release-cluster.ts';
+import { measureScaling } from './suites/scaling.ts';
 import { measureSites } from './suites/sites.ts';
 import { measureAllSlow } from './suites/slow-all.ts';
 import { measureSlowElection } from './suites/slow-election.ts';
@@ -71,7 +73,9 @@ const SUITES = {
   merge: measureMergedProfiles,
   waits: measureWaits,
   'app-cluster': measureAppCluster,
+  patches: measurePatches,
   overload: measureOverload,
+  scaling: measureScaling,
   tree: measureTree,
   large: measureLargeValues,
   operator: measureOperator,
@@ -99,6 +103,8 @@ const SUITES = {
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
 const WITH_CASES = [
   'app-cluster',
+  'patches',
+  'scaling',
   'overload',
   'slow-node',
   'slow-links',
@@ -133,8 +139,10 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   waits       10,000 waiting requests, compared with a node:http server
   app-cluster  the CPU time of one change while all members of an application wait for the list of all members, compared
               with a minimal node:http server, and with yunify-metad (if it is on the PATH)
+  patches     the CPU time of patches at the node and in the client library, compared with whole documents
   overload    more expensive reads than a node can serve: the rate of timely responses, compared with the node's best
               rate, and the latency of a boot file and of /current, compared with an idle node
+  scaling     routes, metadctl commands and client methods on a usual input and on one ten times as large
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release ${COMPARED_RELEASE}

@@ -86,8 +86,10 @@ const TABLES = {
     'all joins',
     'growth',
   ],
+  patches: ['CPU ms for one write', 'own-large', 'shared-private', 'client'],
   overload: ['burst-1x', 'burst-10x', 'wakes-shared', 'wakes-distinct', "the bystander's boot file"],
   ...(missingGo === null && { 'overload --only agents': ['agents', "the bystander's /current"] }),
+  'scaling --only /v1/data': ['ten times the input', 'manage GET /v1/data', 'Not measured'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'comparison'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'comparison'],
   ...(CHROMIUM !== undefined && {

@@ -57,10 +57,18 @@ export async function measureCase(run: Run): Promise<Result> {
 
 function followingOf({ name, workload, count }: Run, { port }: AppServer): Following {
   const { path = '/self', accept = 'application/json', query = '', rules, grows = false } = workload;
-  const common = { port, path, minBytes: count * MIN_ENTRY_BYTES };
+  const common = { port, path, minBytes: (workload.change === 'own' ? 1 : count) * MIN_ENTRY_BYTES };
   if (workload.usesPatches) {
     const changesFrom = name === 'etcd' ? name : 'metad';
-    return { ...common, accept, changesFrom, sendsVersion: false, hasPrivateTokens: rules === 'private' };
+    const maxChangeBytes = workload.change === 'many' ? common.minBytes : undefined;
+    return {
+      ...common,
+      accept,
+      changesFrom,
+      maxChangeBytes,
+      sendsVersion: false,
+      hasPrivateTokens: rules === 'private',
+    };
   }
   if (name === 'floor')
     return { ...common, accept: 'application/json', sendsVersion: true, hasPrivateTokens: false };

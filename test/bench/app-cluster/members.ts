@@ -20,6 +20,8 @@ export interface Following {
   readonly hasPrivateTokens: boolean;
   /** The least size of a response with a change. */
   readonly minBytes: number;
+  /** The size that a patch or an event of etcd must stay below. */
+  readonly maxChangeBytes?: number | undefined;
 }
 
 const MAX_CHANGE_BYTES = 1024;
@@ -164,7 +166,7 @@ export class Members {
     member: number,
     { size, changes, tokens }: { size: number; changes: number[]; tokens: number[] },
   ): void {
-    const { hasPrivateTokens, minBytes, changesFrom } = this.#following;
+    const { hasPrivateTokens, minBytes, changesFrom, maxChangeBytes = MAX_CHANGE_BYTES } = this.#following;
     const foreign = tokens.find((owner) => owner !== member);
     if (foreign !== undefined) this.#abort(member, `received the token of member ${foreign}`);
     // A response can contain the changed value several times, and no copy may be outdated.
@@ -173,7 +175,7 @@ export class Members {
       this.#abort(member, `received a mix of the changes ${changes}`);
     if (change <= (this.#changes.get(member) ?? 0)) return;
     if (changesFrom !== undefined) {
-      if (size >= MAX_CHANGE_BYTES) this.#fail(member, `received ${size} bytes for one changed value`);
+      if (size >= maxChangeBytes) this.#fail(member, `received ${size} bytes for one change`);
     } else if (hasPrivateTokens && tokens.length === 0) this.#abort(member, 'did not receive its own token');
     else if (size < minBytes) this.#abort(member, `received ${size} bytes instead of at least ${minBytes}`);
     this.#changes.set(member, change);

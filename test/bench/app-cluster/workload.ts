@@ -12,6 +12,11 @@ export interface Layout {
   readonly layers?: boolean;
   /** `cluster` allows the whole cluster. `private` also forbids the tokens of the other members. */
   readonly rules?: 'cluster' | 'private';
+  /**
+   * By default, a write changes one value. `many`: one value in nine of ten entries. `own`: two values in each entry, and
+   * each member sees only its own entry.
+   */
+  readonly change?: 'many' | 'own';
 }
 
 /** A `PUT` to `/v1/PATH` on the manage port. */
@@ -66,6 +71,7 @@ export function entryOf(member: number): Record<string, string> {
 }
 
 export function mappingOf(layout: Layout, member: number): Record<string, string | string[]> {
+  if (layout.change === 'own') return { env: `${CLUSTER}/env`, host: entryPathOf(layout, member) };
   return {
     cluster: `${CLUSTER}/cluster`,
     env: `${CLUSTER}/env`,
@@ -111,9 +117,15 @@ export function* setUpWrites(layout: Layout, count: number, joined = count): Gen
   }
 }
 
-/** Changes one value of the member in the middle. The new value is the mark of `change`. */
+/** By default, changes one value of the member in the middle. The new values are the mark of `change`. */
 export function changeWrite(layout: Layout, count: number, change: number): Write {
-  return { path: `data${entryPathOf(layout, count >> 1)}/status`, document: mark(MARKS.change, change) };
+  const status = mark(MARKS.change, change);
+  if (layout.change === undefined)
+    return { path: `data${entryPathOf(layout, count >> 1)}/status`, document: status };
+  const [length, values] =
+    layout.change === 'own' ? [count, { status, zone: status }] : [0.9 * count, { status }];
+  const entries = Array.from({ length }, (_, member) => [idOf(member), values]);
+  return { path: `data${CLUSTER}/hosts`, document: Object.fromEntries(entries) };
 }
 
 /** Adds the entry of a member. If `change` is given, the entry contains its mark. */
