@@ -18,8 +18,8 @@ import { mayHaveOtherName } from '../wait/handover.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { ClientCopy } from './client-copy.ts';
 import { isEmptyPatch, patchAnswer } from './patch-answer.ts';
-import { OVERHEAD, SharedPages, SharedReads } from './shared-reads.ts';
-import { changedPartsOf, type Part, type SourcePatch, sourcePatchOf } from './source-patch.ts';
+import { OVERHEAD, SharedPages, SharedReads, type SourcePatch } from './shared-reads.ts';
+import { changedPartsOf, type Part, sourcePatchOf } from './source-patch.ts';
 
 /** `patch`, or why a client that has requested a patch gets the whole document. docs/api.md explains each reason. */
 const RESULTS = [
@@ -204,6 +204,8 @@ export class PatchReader {
     for (const part of parts) {
       if (steps > MAX_STEPS_AT_ONCE) return 'too_large';
       const patch = sourcePatchOf(part, { access, since, feed, pages });
+      pages.isIncomplete ||= patch === null;
+      if (patch === null) return 'unknown_changes';
       steps += patch.steps;
       edits += patch.edits;
       bytes += patch.valueBytes;

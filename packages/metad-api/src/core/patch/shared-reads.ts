@@ -1,14 +1,35 @@
 import type { Leaf, Version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
-import type { Answer } from '../http/answer.ts';
+import type { Answer, Body } from '../http/answer.ts';
 import type { LeafPages } from '../view/leaf-reader.ts';
-import type { SharedChanges, SourcePatch } from './source-patch.ts';
 
 /** The capacity of each cache. */
 const MAX_CHARACTERS = 8 * 1024 * 1024;
 /** The estimated memory of a page or a leaf, besides its text. */
 export const OVERHEAD = 64;
+
+/** The leaves of a source that have changed since a version, and whether each one existed then. Some may be forbidden. */
+export interface SharedChanges {
+  readonly id: number;
+  readonly leaves: readonly (readonly [leaf: string, didExist: boolean])[];
+}
+
+/** The rendered edits of one source. */
+export interface SourcePatch {
+  readonly id: number;
+  readonly body: Body;
+  readonly length: number;
+  /** Infinite if the edits exceed the limits. */
+  readonly edits: number;
+  readonly valueBytes: number;
+  /** What it cost to find the edits: see `StepMeter`. */
+  readonly steps: number;
+  /** Whether the source has vanished, or is a value. */
+  readonly isReplacement: boolean;
+  /** Whether the patch is no larger than the source; null until that is checked. */
+  isSmaller: boolean | null;
+}
 
 /** What the patches of one version share. One change may wake thousands of clients, which all need the same rows. */
 export class SharedReads {
@@ -39,6 +60,10 @@ export class SharedPages implements LeafPages {
   constructor(shared: SharedReads, view: LeafPages | null) {
     this.shared = shared;
     this.#view = view;
+  }
+
+  get hasView(): boolean {
+    return this.#view !== null;
   }
 
   leavesPage(...[tree, path, page]: Parameters<LeafPages['leavesPage']>): Leaf[] {

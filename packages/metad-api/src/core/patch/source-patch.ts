@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
-import { type Body, bytesIn } from '../http/answer.ts';
+import { bytesIn } from '../http/answer.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { Difference, PATCH_LIMITS, type Source } from '../view/difference.ts';
@@ -9,35 +9,13 @@ import { belowSelf, findMapped, type MappedPath, SELF } from '../view/mapping.ts
 import { describeRules } from '../view/rule-keys.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { renderEdits } from './patch-answer.ts';
-import { OVERHEAD, type SharedPages } from './shared-reads.ts';
+import { OVERHEAD, type SharedChanges, type SharedPages, type SourcePatch } from './shared-reads.ts';
 
 /** A source of a document, and the path at which the document shows it. */
 export interface Part extends Source {
   readonly at: string;
   /** In the document `/`, a mapping hides the data at `/self`. */
   readonly hidesSelf?: boolean;
-}
-
-/** The leaves of a source that have changed since a version, and whether each one existed then. Some may be forbidden. */
-export interface SharedChanges {
-  readonly id: number;
-  readonly leaves: readonly (readonly [leaf: string, didExist: boolean])[];
-}
-
-/** The rendered edits of one source. */
-export interface SourcePatch {
-  readonly id: number;
-  readonly body: Body;
-  readonly length: number;
-  /** Infinite if the edits exceed the limits. */
-  readonly edits: number;
-  readonly valueBytes: number;
-  /** What it cost to find the edits: see `StepMeter`. */
-  readonly steps: number;
-  /** Whether the source has vanished, or is a value. */
-  readonly isReplacement: boolean;
-  /** Whether the patch is no larger than the source; null until that is checked. */
-  isSmaller: boolean | null;
 }
 
 interface Reading {
@@ -54,8 +32,10 @@ const FEW_LEAVES = 8;
  * Returns the patch of one part of a document. It is found and rendered once for all clients with the same rules there.
  * Without removals and layers, it is enough that their rules allow the same changed leaves, as is usual for the members of a
  * cluster that each have a private key. Each cache key describes everything that the patch was derived from.
+ *
+ * Returns null if the patch is not cached, and the pages have no view.
  */
-export function sourcePatchOf(part: Part, reading: Reading): SourcePatch {
+export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null {
   const { access, pages } = reading;
   const { shared } = pages;
   const { id, leaves } = changesOf(part, reading);
@@ -67,11 +47,12 @@ export function sourcePatchOf(part: Part, reading: Reading): SourcePatch {
   const readable = leaves.filter(([leaf], i) => access.allows(leaf) || !hidden.push(i));
   const keyOfLeaves = `${id} ${hidden.join()}`;
   const keep = (key: string, patch: SourcePatch): SourcePatch => {
-    if (!pages.isIncomplete) shared.patches.set(key, patch, 4 * OVERHEAD + key.length + patch.length);
+    shared.patches.set(key, patch, 4 * OVERHEAD + key.length + patch.length);
     return patch;
   };
   const known = shared.patches.get(keyOfLeaves) ?? shared.patches.get(keyOfRules());
   if (known !== undefined) return leaves.length > FEW_LEAVES ? keep(keyOfRules(), known) : known;
+  if (!pages.hasView) return null;
   const difference = new Difference(part, access, pages);
   const isFound =
     readable.length <= PATCH_LIMITS.maxLeaves &&

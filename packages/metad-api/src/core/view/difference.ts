@@ -98,7 +98,7 @@ export class Difference {
     // One layer may contain another, so a leaf can have several positions.
     const pathsIn = (leaf: string) =>
       targets.filter((one) => isAtOrBelow(leaf, one)).map((one) => relativeTo(leaf, one));
-    for (const path of existed.keys().flatMap(pathsIn)) {
+    for (const path of [...existed.keys()].flatMap(pathsIn)) {
       // A leaf outside the requested path matters only if it changes how the layers combine above that path.
       const isInside = isAtOrBelow(path, below);
       const end = isInside ? path : below;

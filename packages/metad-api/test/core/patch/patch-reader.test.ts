@@ -302,8 +302,7 @@ test('members with private keys share the difference of a branch, except for wha
   const find = vi.spyOn(Difference.prototype, 'find');
   const ofSeven = { ...common, '10.1.1.7': { ...Object(common['10.1.1.7']), token: 't' } };
   expect(await patches()).toEqual(ids.map((id) => ({ hosts: id === '10.1.1.7' ? ofSeven : common })));
-  // The first attempt of each finds that the rows are not cached.
-  expect(find.mock.calls.length).toBeLessThanOrEqual(4);
+  expect(find).toHaveBeenCalledTimes(2);
 });
 
 test('members with equal rules share removals, and check no leaf of their own', async () => {
