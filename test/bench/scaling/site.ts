@@ -28,7 +28,7 @@ export async function startSite(dir: string, factor: number, scale: number) {
   const deep = (mark: unknown) =>
     listOf(size('depth'), String).reduce<object>((below) => ({ ...treeOf(40, () => `${mark}`), below }), {});
   const rules = [
-    ...['/wide', '/deep', '/long', '/nodes/big', '/nodes/*/ip'].map((path) => ({ path, mode: 1 as const })),
+    ...['/wide', '/deep', '/long', '/nodes/*/ip'].map((path) => ({ path, mode: 1 as const })),
     ...listOf(size('rules'), (i) => ({ path: i % 2 ? `/wide/k${i}` : `/nodes/*/k${i}`, mode: 0 as const })),
   ];
   const mapping = { wide: '/wide', deep: '/deep', nodes: '/nodes', layers: ['/wide', '/long'] };
