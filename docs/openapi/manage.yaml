@@ -61,7 +61,7 @@ components:
           description: The suggested next step, as human-readable text
         remedy:
           type: string
-          description: "The suggested next step, as a code for programs: takeOver, takeData, overwrite, expose, exposeTenant, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater. Later releases may add codes"
+          description: "The suggested next step, as a code for programs: takeOver, takeData, overwrite, expose, exposeTenant, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup, retryLater, waitForLease, acquireLease. Later releases may add codes"
       required:
         - cause
       description: The structured parts of an error or warning. The wording of messages may change in any release
@@ -1666,6 +1666,27 @@ components:
       required:
         - kind
         - path
+    Lease:
+      type: object
+      properties:
+        name:
+          type: string
+        id:
+          type: string
+          description: The value for the headers X-Metad-If-Lease and X-Metad-Lease
+        token:
+          type: integer
+          description: The fencing token, which is higher for each acquisition
+        holder:
+          type: string
+        ttl:
+          type: number
+      required:
+        - name
+        - id
+        - token
+        - holder
+        - ttl
     Explanation:
       type: object
       properties:
@@ -4659,6 +4680,16 @@ paths:
           in: query
         - schema:
             type: string
+            enum:
+              - "true"
+              - "false"
+            description: If false, return pages that omit the values that belong to a lease
+          required: false
+          description: If false, return pages that omit the values that belong to a lease
+          name: leased
+          in: query
+        - schema:
+            type: string
             description: Format JSON with line breaks; "false" turns it off
           required: false
           description: Format JSON with line breaks; "false" turns it off
@@ -4799,6 +4830,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -4931,6 +4976,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -5074,6 +5133,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -5234,6 +5307,16 @@ paths:
           in: query
         - schema:
             type: string
+            enum:
+              - "true"
+              - "false"
+            description: If false, return pages that omit the values that belong to a lease
+          required: false
+          description: If false, return pages that omit the values that belong to a lease
+          name: leased
+          in: query
+        - schema:
+            type: string
             description: Format JSON with line breaks; "false" turns it off
           required: false
           description: Format JSON with line breaks; "false" turns it off
@@ -5380,6 +5463,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -5513,6 +5610,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -5657,6 +5768,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -5809,6 +5934,16 @@ paths:
           required: false
           description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: If false, return pages that omit the values that belong to a lease
+          required: false
+          description: If false, return pages that omit the values that belong to a lease
+          name: leased
           in: query
         - schema:
             type: string
@@ -5967,6 +6102,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -6106,6 +6255,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -6256,6 +6419,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -6414,6 +6591,16 @@ paths:
           required: false
           description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: If false, return pages that omit the values that belong to a lease
+          required: false
+          description: If false, return pages that omit the values that belong to a lease
+          name: leased
           in: query
         - schema:
             type: string
@@ -6578,6 +6765,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -6719,6 +6920,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -6871,6 +7086,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -7157,6 +7386,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -7291,6 +7534,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -7437,6 +7694,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -8570,6 +8841,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -8713,6 +8998,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -9351,6 +9650,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -9498,6 +9811,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -10076,6 +10403,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -10208,6 +10549,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -10350,6 +10705,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -10742,6 +11111,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -10877,6 +11260,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -11168,6 +11565,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       responses:
         "200":
@@ -12047,6 +12458,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       responses:
         "200":
           description: The write was committed, and has been applied on this node
@@ -12157,6 +12582,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       requestBody:
         required: true
@@ -12317,6 +12756,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -12384,6 +12837,711 @@ paths:
             application/yaml:
               schema:
                 $ref: "#/components/schemas/WritePreview"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/leases:
+    get:
+      operationId: listLeases
+      tags:
+        - leases
+      summary: List all leases
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of leases
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  leases:
+                    type: array
+                    items:
+                      $ref: "#/components/schemas/Lease"
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - leases
+                  - cursor
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  leases:
+                    type: array
+                    items:
+                      $ref: "#/components/schemas/Lease"
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - leases
+                  - cursor
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/leases/{path}:
+    get:
+      operationId: listLeasesAt
+      tags:
+        - leases
+      summary: List the leases at and below a path, with their holders
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of leases
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  leases:
+                    type: array
+                    items:
+                      $ref: "#/components/schemas/Lease"
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - leases
+                  - cursor
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  leases:
+                    type: array
+                    items:
+                      $ref: "#/components/schemas/Lease"
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - leases
+                  - cursor
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    post:
+      operationId: acquireLease
+      tags:
+        - leases
+      summary: Acquire a lease, or wait until it is free
+      security:
+        - {}
+        - token:
+            - write
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                ttl:
+                  type: number
+                  minimum: 1
+                  maximum: 86400
+                  description: How many seconds the lease lasts without a renewal
+                holder:
+                  type: string
+                  description: "The name that readers of the lease see. Default: the author of the request"
+                wait:
+                  type: number
+                  minimum: 0
+                  maximum: 60
+                  description: How many seconds to wait while somebody else holds the lease
+              required:
+                - ttl
+              additionalProperties: false
+      responses:
+        "200":
+          description: The sender holds the lease
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name:
+                    type: string
+                  id:
+                    type: string
+                    description: The value for the headers X-Metad-If-Lease and X-Metad-Lease
+                  token:
+                    type: integer
+                    description: The fencing token, which is higher for each acquisition
+                  holder:
+                    type: string
+                  ttl:
+                    type: number
+                  validFor:
+                    type: number
+                    description: The lease lasts at least this many seconds after the request was sent
+                required:
+                  - name
+                  - id
+                  - token
+                  - holder
+                  - ttl
+                  - validFor
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  name:
+                    type: string
+                  id:
+                    type: string
+                    description: The value for the headers X-Metad-If-Lease and X-Metad-Lease
+                  token:
+                    type: integer
+                    description: The fencing token, which is higher for each acquisition
+                  holder:
+                    type: string
+                  ttl:
+                    type: number
+                  validFor:
+                    type: number
+                    description: The lease lasts at least this many seconds after the request was sent
+                required:
+                  - name
+                  - id
+                  - token
+                  - holder
+                  - ttl
+                  - validFor
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    delete:
+      operationId: releaseLease
+      tags:
+        - leases
+      summary: Release a lease, and delete its values
+      security:
+        - {}
+        - token:
+            - write
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 9007199254740991
+          required: true
+          name: token
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    put:
+      operationId: renewLease
+      tags:
+        - leases
+      summary: Renew a lease for its whole duration
+      security:
+        - {}
+        - token:
+            - write
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 9007199254740991
+          required: true
+          name: token
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
         default:
           description: The request failed. The body describes the error
           headers:
@@ -14420,6 +15578,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -14568,6 +15740,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       requestBody:
         required: true
@@ -15000,6 +16186,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -15204,6 +16404,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       responses:
         "200":
@@ -15564,6 +16778,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -15771,6 +16999,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -15971,6 +17213,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -16119,6 +17375,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -16346,6 +17616,20 @@ paths:
           in: header
         - schema:
             type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+        - schema:
+            type: string
             description: '"*", or the ETag of an earlier response'
           required: false
           description: '"*", or the ETag of an earlier response'
@@ -16560,6 +17844,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
         - schema:
             type: string
@@ -16804,6 +18102,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       requestBody:
         required: true
@@ -17066,6 +18378,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -17236,6 +18562,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       responses:
         "200":
@@ -18285,6 +19625,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -18509,6 +19863,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -18667,6 +20035,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       requestBody:
         required: true
@@ -18911,6 +20293,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -19053,6 +20449,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       responses:
         "200":
           description: The write was committed, and has been applied on this node
@@ -19159,6 +20569,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       requestBody:
         required: true
@@ -19285,6 +20709,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       responses:
         "200":
@@ -19640,6 +21078,20 @@ paths:
           required: false
           name: x-metad-author
           in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
       requestBody:
         required: true
         content:
@@ -19774,6 +21226,20 @@ paths:
             type: string
           required: false
           name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
           in: header
       responses:
         "200":

@@ -82,6 +82,10 @@ type Write struct {
 	// IsVersioned says that the body has conditions, and that each of them requires a version. A 412 then proves that the
 	// write was not applied.
 	IsVersioned bool
+	// IfLease requires that this lease is still held. Otherwise the write fails with ErrLeaseLost.
+	IfLease *Lease
+	// Lease is like IfLease, and the values that the write sets are deleted when the lease ends.
+	Lease *Lease
 }
 
 // Answer is the result of a call.
@@ -141,6 +145,12 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 	if write.IfVersion != 0 {
 		r.header.Set("If-Match", fmt.Sprintf(`"%d.json"`, write.IfVersion))
 	}
+	if write.IfLease != nil {
+		r.header.Set("X-Metad-If-Lease", write.IfLease.ID)
+	}
+	if write.Lease != nil {
+		r.header.Set("X-Metad-Lease", write.Lease.ID)
+	}
 	if write.Body != nil {
 		body, err := json.Marshal(write.Body)
 		if err != nil {
@@ -171,8 +181,8 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 	fail := func(err error) (Answer, error) {
 		// A node checks the idempotency key before the conditions, so a 412 means that no earlier attempt has been applied
 		// yet. With a condition on a version, none ever will be. But a condition "absent" can become true again, and a slow
-		// node may then still apply an earlier attempt.
-		if mayBeApplied && !(isVersioned && HasStatus(err, http.StatusPreconditionFailed)) {
+		// node may then still apply an earlier attempt. A lost lease stays lost.
+		if mayBeApplied && !errors.Is(err, ErrLeaseLost) && !(isVersioned && HasStatus(err, http.StatusPreconditionFailed)) {
 			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 		}
 		return Answer{}, err
@@ -219,6 +229,8 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return fail(ctx.Err())
 	}
+	// A series of short calls, such as the renewals of a lease, must not stay with a node that hangs.
+	m.current.Store(node)
 	return fail(fmt.Errorf("no node has served the request within %s:\n%w", m.timeout, errors.Join(failures...)))
 }
 

@@ -32,6 +32,11 @@ func (r *Refusal) Error() string {
 	return r.Message
 }
 
+// Is makes the refusal of a lost lease match ErrLeaseLost.
+func (r *Refusal) Is(target error) bool {
+	return target == ErrLeaseLost && r.Details.Remedy == "acquireLease"
+}
+
 // WithoutPosition returns the message without a prefix such as "do[2]: ", for a user who has not seen the batch.
 func (r *Refusal) WithoutPosition() string {
 	return itemPrefix.ReplaceAllString(r.Message, "")

@@ -26,6 +26,7 @@ const GROUPS = {
   workers: {
     'log-worker': here('src/server/process/log-worker.ts'),
     'config-reader': here('src/server/daemon/reload/config-reader.ts'),
+    'lock-watchdog': here('src/tools/metadctl/data/lock-watchdog.ts'),
     'checkpoint-worker': here('../kv-store/src/state/checkpoint-worker.ts'),
     'apply-worker': here('../kv-store/src/state/apply-worker.ts'),
     'hash-worker': here('../kv-store/src/compare/hash-worker.ts'),

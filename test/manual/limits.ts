@@ -30,6 +30,8 @@ function setting(name: string): string {
 }
 
 const REGISTRY = 'kv-store/commands/registry';
+const LEASE = 'kv-store/commands/lease';
+const LEASES = 'metad-api/features/leases';
 const HISTORY = 'kv-store/apply/history/history-table';
 const RETRIES = 'kv-store/apply/tables/request-table';
 const YAML = 'metad-api/features/boot-files/files/yaml-file';
@@ -49,6 +51,19 @@ const DATA: readonly Row[] = [
   ['size of a value or a boot file', setting('max_value_size'), '413'],
   ['length of a path', setting('max_path_size'), '414 or 400'],
   ['depth of a path', setting('max_path_depth'), '400'],
+  [
+    "a lease's name",
+    `${count('metad-api/core/manage/write/lease-headers', 'MAX_NAME_CHARACTERS')} characters`,
+    '400',
+  ],
+  ["a lease's duration", `1 s to ${time(LEASE, 'MAX_LEASE_MS')}`, '400'],
+  ['values of a lease', count(LEASE, 'MAX_LEASE_VALUES'), '413'],
+  ['`wait` for a lease, per request', `${count(`${LEASES}/lease-routes`, 'MAX_WAIT_SECONDS')} s`, '400'],
+  [
+    'requests that wait for leases, on each node',
+    `${count(`${LEASES}/lease-waits`, 'MAX_WAITS')}, half of them per address`,
+    '429 or 503',
+  ],
   ['layers of a mapping target', count('metad-api/core/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
   [
     'mapping keys and rules of a range',

@@ -30,7 +30,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     ...['networks', 'callers', 'sessions', 'identity', 'isolation'],
     ...['request-log', 'boot-files', 'gateways', 'delivery', 'history'],
     ...['hosts', 'enrollment', 'profiles', 'reports', 'explain'],
-    ...['network-settings', 'batches', 'write-review'],
+    ...['network-settings', 'leases', 'batches', 'write-review'],
   ],
   [CLUSTER_API]: ['common', 'server', 'tools'],
   [SERVER]: ['process', 'certificates', 'invitations', 'config', 'tls', 'peers', 'node', 'api', 'daemon'],

@@ -29,6 +29,7 @@ export {
 } from './apply/hosts/registry-view.ts';
 export { tenantOfNetwork } from './apply/hosts/tenant-boundary.ts';
 export { replacesData } from './apply/hosts/tenant-data.ts';
+export type { StoredLease } from './apply/leases/lease-rows.ts';
 export { dataPathOfCondition } from './apply/preconditions.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export { redatedKeys } from './apply/settings/key-dates.ts';
@@ -53,7 +54,7 @@ export {
   isSlowToDecode,
   stampWrite,
 } from './commands/command-codec.ts';
-export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
+export { isAdminCommand, isLeaseCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
   COMPARISON_LEVEL,
   FIRST_FEATURE_LEVEL,
@@ -61,6 +62,7 @@ export {
   HOSTS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LAST_FEATURE_LEVEL,
+  LEASES_LEVEL,
   MACS_LEVEL,
   MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
@@ -70,6 +72,13 @@ export {
   TENANT_DATA_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
+export {
+  LEASE_CLOCK_LAG_MS,
+  type LeaseId,
+  MAX_LEASE_MS,
+  MAX_LEASE_VALUES,
+  type WriteLease,
+} from './commands/lease.ts';
 export * from './commands/mac-address.ts';
 export {
   canonicalPath,

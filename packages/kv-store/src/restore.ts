@@ -5,6 +5,7 @@ import type Database from 'better-sqlite3';
 import { ChecksumWriter } from './apply/checksums/checksum-writer.ts';
 import { HISTORY_LIMITS, HistoryTable } from './apply/history/history-table.ts';
 import { SKIPPED_SETTING, SkippedVersions, versionAfterSkip } from './apply/history/skipped-versions.ts';
+import { restoredLeaseSettings } from './apply/leases/lease-rows.ts';
 import {
   decodePosition,
   encodePosition,
@@ -138,7 +139,8 @@ function replaceSettings(db: Database.Database, { settings = () => [] }: Restore
   db.transaction(() => {
     // The settings include the credentials, and those of the old cluster must not be valid in the new cluster.
     db.exec('DELETE FROM main.settings');
-    for (const setting of settings(before, state)) insert.run(...setting);
+    for (const setting of [...settings(before, state), ...restoredLeaseSettings(before)])
+      insert.run(...setting);
   })();
 }
 

@@ -163,6 +163,20 @@ test('a strict write with a list keeps its bytes', () => {
   }
 });
 
+test.for([
+  [writeOf([{ type: 'acquireLease', name: '/l', ttlMs: 10, holder: 'h' }]), '94a0a090919440a22f6ca23130a168'],
+  [writeOf([{ type: 'releaseLease', name: '/l', token: 7 }]), '94a0a090919341a22f6ca137'],
+  [writeOf([{ type: 'renewLeases', leases: [{ name: '/l', token: 7 }] }]), '94a0a09091924292a22f6ca137'],
+  [writeOf([{ type: 'advanceLeases', elapsedMs: 7 }]), '94a0a090919243a137'],
+  [
+    writeOf([], { isStrict: true, lease: { name: '/l', token: 7, ownsValues: true } }),
+    '96a0a090900293a22f6ca13701',
+  ],
+] as const)('a write about a lease keeps its bytes: %#', ([write, hex]) => {
+  const bytes = Buffer.from(encodeCommand(write));
+  expect([bytes.toString('hex', 17), decodeCommand(bytes)]).toEqual([hex, write]);
+});
+
 test('the record of a backup keeps its bytes, and needs level 5', () => {
   const write = writeOf([{ type: 'recordBackup', value: 'v' }]);
   const bytes = Buffer.from(encodeOldCommand(write));

@@ -70,6 +70,8 @@ import { IdentityTokens } from './features/identity/requests/identity-tokens.ts'
 import { identityRoutes } from './features/identity/routes/identity-routes.ts';
 import type { TokenSigner } from './features/identity/token-claims.ts';
 import { IsolationWarnings } from './features/isolation/isolation-warnings.ts';
+import { type LeaseParts, leaseRoutes } from './features/leases/lease-routes.ts';
+import { LeaseWaits } from './features/leases/lease-waits.ts';
 import { networkRoutes } from './features/network-settings/network-routes.ts';
 import { sessionRoutes } from './features/network-settings/session-routes.ts';
 import { Networks } from './features/networks/networks.ts';
@@ -275,6 +277,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   // The manage API.
   const historyWaits = new HistoryWaits(core);
   const historyIndexes = new HistoryIndexes(core.feed);
+  const leaseWaits = new LeaseWaits(core);
   const routeParts: RouteParts = {
     ...parts,
     restoreHold,
@@ -284,6 +287,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     historyWaits,
     rolloutWaits: new RolloutWaits(core),
     historyIndexes,
+    leaseWaits,
     isolationWarnings: new IsolationWarnings(feed),
     scans: new Scans(replica.state, feed),
     reviewWrite: (write) => reviewWrite(write, routeParts),
@@ -300,7 +304,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     addRoutes: (app, context) => addFeatureRoutes(app, context, routeParts),
   });
 
-  const held = () => waits.used + catchUp.count + feedCatchUp.count + historyWaits.budget.used;
+  const held = () =>
+    waits.used + catchUp.count + feedCatchUp.count + historyWaits.budget.used + leaseWaits.budget.used;
   return {
     metadata: (request, writer) => metadata.handle(request, writer),
     manage,
@@ -360,6 +365,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       gatewayWatch.stop();
       waiters.stop();
       historyWaits.stop();
+      leaseWaits.stop();
       streams.stop();
       catchUp.stop();
       feedCatchUp.stop();
@@ -367,7 +373,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   };
 }
 
-interface RouteParts extends DeliveryParts, GatewayParts, SessionRouteParts {
+interface RouteParts extends DeliveryParts, GatewayParts, LeaseParts, SessionRouteParts {
   readonly isolationWarnings: IsolationWarnings;
   readonly historyWaits: HistoryWaits;
   readonly historyIndexes: HistoryIndexes;
@@ -384,6 +390,7 @@ function addFeatureRoutes(app: PortApp, { treeKinds, hasOwnTokens }: RouteContex
   stateRoutes(app, parts);
   reportRoutes(app, parts);
   batchRoute(app, treeKinds, parts);
+  leaseRoutes(app, parts);
   clientRoutes(app, parts);
   readerRoutes(app, parts);
   requestRoute(app, parts);

@@ -190,7 +190,7 @@ export const CHAPTERS: readonly Chapter[] = [
       "echo 'source <(metadctl completion bash)' >> ~/.bashrc",
     ],
   },
-  // This chapter is last, because the voters publish their keys at any moment, and each key makes a version.
+  // This chapter follows all that show versions, because the voters publish their keys at any moment, and each key makes a version.
   {
     group: 'Identity',
     commands: [
@@ -204,4 +204,5 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl identity disable --yes',
     ],
   },
+  { group: 'Leases', commands: ['metadctl lock /locks/backup --ttl 30s -- echo holding the lease'] },
 ];

@@ -162,6 +162,7 @@ export class Parts {
     this.node.start();
     this.#diskWatch.start(tasks);
     this.slowness.start(tasks);
+    if (this.#options.runtime.world.hasLeases) this.#leaderCalls.leaseClock.start(tasks);
     this.#compaction.start();
     this.#options.runtime.every(TICK, () => {
       if (this.node.state.damage === null) this.#compaction.tick();
@@ -343,6 +344,7 @@ export class Parts {
       maxEntryBytes: 2 ** 21,
       // Some writes are large, and some fill the backlog only together.
       rowsOf: ({ byteLength }) => [1, 1, 1, 1, 1000, 9000, Infinity][byteLength % 7] ?? 1,
+      nextLeaseEndInMs: () => store.state.nextLeaseEndInMs,
       proposeTimeoutMs: runtime.world.profile.patienceTicks * TICK,
       maxUndoBytes: 0,
       votersShortOfSpace: (bytes) => this.#diskWatch.disks.neededVotersShortOfSpace(bytes),

@@ -61,6 +61,11 @@ export class VirtualState {
     return this.#state.featureLevel;
   }
 
+  get nextLeaseEndInMs(): number | null {
+    const { clock = 0, held = [] } = this.#state.leases ?? {};
+    return held.length === 0 ? null : Math.min(...held.map(({ endsAt }) => endsAt - clock));
+  }
+
   hasRequest(): boolean {
     return false;
   }

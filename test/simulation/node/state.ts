@@ -10,6 +10,7 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import { describeEntry, describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
+import { applyToLeases, type Leases, leaseCommandIn } from './lease-state.ts';
 
 /** The replicated state. Each entry makes a new value, so that a disk can keep an older one. */
 export interface State {
@@ -21,6 +22,7 @@ export interface State {
   readonly membership: StoredMembership;
   readonly featureLevel: number;
   readonly values: Readonly<Record<string, string | null>>;
+  readonly leases?: Leases;
 }
 
 export const EMPTY_STATE: State = {
@@ -107,7 +109,7 @@ export function comparisonIn(entry: Entry): { readonly trusted: number | null } 
 
 export function writeIn(entry: Entry): Write | null {
   const command = commandIn(entry);
-  if (command?.type !== 'write') return null;
+  if (command?.type !== 'write' || leaseCommandIn(command) !== null) return null;
   const [[operation], [condition]] = [command.operations, command.preconditions];
   const since = condition?.type === 'unchangedSince' ? condition.version : undefined;
   if (operation?.type === 'deleteValue')
@@ -125,6 +127,8 @@ export function applyEntry(state: State, entry: Entry): State {
     next.membership = { logId: next.applied, membership: payload.membership };
   const command = commandIn(entry);
   if (command?.type === 'setFeatureLevel') next.featureLevel = Math.max(state.featureLevel, command.level);
+  const onLeases = leaseCommandIn(command);
+  if (onLeases !== null) next.leases = applyToLeases(state.leases, onLeases, index);
   const write = writeIn(entry);
   if (command?.type === 'renewVersion') next.renewedAt = next.version = version(index);
   if (write !== null && passes(write, state)) {

@@ -19,6 +19,8 @@ export class VirtualProcess implements Runtime {
   isAlive = true;
   /** The factor by which the intervals of this process are too long. */
   clockRate = 1;
+  /** How far the wall clock is wrong. */
+  wallOffsetMs = 0;
   readonly #name: string;
   readonly #crash: (how: string) => void;
   /** The events that wait because the process is paused or its thread is blocked. */
@@ -39,7 +41,7 @@ export class VirtualProcess implements Runtime {
 
   /** The cluster's time. */
   time(): number {
-    return EPOCH_MS + this.now();
+    return EPOCH_MS + this.wallOffsetMs + this.now();
   }
 
   /** Sometimes other events come first, so that they share a turn. */

@@ -20,6 +20,8 @@ export class World {
   #failure: unknown = null;
   /** Whether the machines get random values of `leader_priority`. */
   hasPriorities = false;
+  /** Whether the nodes run their lease clocks. */
+  hasLeases = false;
 
   constructor(random: Random, profile: NodeProfile, isTraced: boolean) {
     this.random = random;

@@ -10,7 +10,7 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
-import { standsAlone } from '../commands/command-table.ts';
+import { isLeaseCommand, standsAlone } from '../commands/command-table.ts';
 import {
   ERASES_HIDDEN_LEVEL,
   EXACT_CONDITIONS_LEVEL,
@@ -30,9 +30,12 @@ import { HISTORY_ONLY, PriorValues, type Recording } from './history/prior-value
 import { ClientRows } from './hosts/client-rows.ts';
 import { HostEdits } from './hosts/host-edits.ts';
 import { HostPlan } from './hosts/host-plan.ts';
+import { createMappedHosts } from './hosts/mapped-hosts.ts';
 import { ownerChanges } from './hosts/owner-changes.ts';
 import { RecordEdits } from './hosts/record-edits.ts';
 import { isRegistration, planRegistration, type Registration } from './hosts/registration.ts';
+import { LeaseEdits } from './leases/lease-edits.ts';
+import { LeasedTree } from './leases/leased-tree.ts';
 import { byTable } from './operations-by-table.ts';
 import { Preconditions } from './preconditions.ts';
 import { backupSettingsAfter } from './settings/backup-records.ts';
@@ -77,7 +80,7 @@ const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
  */
 export class CommandApplier {
   readonly #db: Database.Database;
-  readonly #trees: { readonly [tree in TreeName]: Tree };
+  readonly #trees: { readonly data: LeasedTree; readonly mapping: Tree };
   readonly #rules: RuleTable;
   readonly #settings: SettingsTable;
   readonly #history: HistoryTable;
@@ -87,6 +90,7 @@ export class CommandApplier {
   readonly #conflicts: UndoConflicts;
   readonly #preconditions: Preconditions;
   readonly #strict: StrictWrites;
+  readonly #leases: LeaseEdits;
   readonly #records: RecordEdits;
   readonly #clients: ClientRows;
   readonly #registryUndo: RegistryUndo;
@@ -99,7 +103,7 @@ export class CommandApplier {
     this.#db = db;
     this.#limits = limits;
     const { large } = limits;
-    this.#trees = { data: new Tree(db, 'data', large), mapping: new Tree(db, 'mapping', large) };
+    this.#trees = { data: new LeasedTree(db, large), mapping: new Tree(db, 'mapping', large) };
     this.#rules = new RuleTable(db);
     this.#settings = new SettingsTable(db);
     this.#history = new HistoryTable(db, limits.history);
@@ -112,11 +116,13 @@ export class CommandApplier {
     this.#conflicts = new UndoConflicts(db, this.#registryUndo);
     this.#preconditions = new Preconditions(db);
     this.#strict = new StrictWrites(db);
+    this.#leases = new LeaseEdits(db);
     this.#size = new CommandSize({
       trees: this.#trees,
       clients: this.#clients,
       records: this.#records,
       conditions: this.#preconditions,
+      leases: this.#leases,
       maxRows: large.rows,
     });
   }
@@ -224,21 +230,9 @@ export class CommandApplier {
     return { result: { type: 'applied', version: before.version }, changes, updates: { featureLevel } };
   }
 
-  /**
-   * Creates the hosts of the existing mappings when the cluster reaches `HOSTS_LEVEL`: a key `node` that points to
-   * `/nodes/NAME` creates the host NAME. Returns whether any host was created.
-   */
   #createMappedHosts(before: Position): boolean {
-    const hosts = this.#editHosts(before.version, before.time, before);
-    const all = this.#clients.all();
-    const { rows } = this.#limits.large;
-    let hasAny = false;
-    for (let at = 0; at < all.length; at += rows) {
-      const clients = all.slice(at, at + rows);
-      hosts.follow(clients);
-      hasAny = hosts.finish(clients, { version: before.version, prior: null }) !== null || hasAny;
-    }
-    return hasAny;
+    const step = { version: before.version, clientsAtOnce: this.#limits.large.rows };
+    return createMappedHosts(this.#editHosts(before.version, before.time, before), this.#clients.all(), step);
   }
 
   #editHosts(next: Version, time: number, { digest, featureLevel }: Position): HostEdits {
@@ -256,18 +250,21 @@ export class CommandApplier {
     const effect = this.#applyAlone(write, time, before) ?? this.#applyOperations(write, time, before);
     // A refused request is not remembered, because it may succeed later.
     const isApplied = effect.result.type === 'applied';
+    if (isApplied) this.#leases.attachValues(write, this.#trees.data);
     if (isApplied && write.idempotencyKey !== '')
       this.#requests.add(write, { version: effect.result.version, time }, before.featureLevel);
     return effect;
   }
 
   /**
-   * Checks the idempotency key, then the preconditions. Returns the write's result if a check stops it, or null if the
+   * Checks the idempotency key, the leases and the preconditions. Returns the write's result if a check stops it, or null if the
    * write may proceed.
    */
   #findRefusal(write: WriteCommand, before: Position): WriteResult | null {
     const repeat = this.findRepeat(write, write.time, before);
     if (repeat !== null) return repeat;
+    const conflict = this.#leases.findConflict(write);
+    if (conflict !== null) return { type: 'hostConflict', version: before.version, conflict };
     if (write.preconditions.length === 0) return null;
     const failing = this.#preconditions.firstFailing(write.preconditions, before);
     if (failing === null) return null;
@@ -290,6 +287,10 @@ export class CommandApplier {
     }
     if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
     if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
+    if (isLeaseCommand(only))
+      return this.#makeVersion(write, { time, before }, (recording) =>
+        this.#execute(this.#leases.apply(only, write.author, recording.version), recording),
+      );
     if (only.type === 'addReport' || only.type === 'deleteReport') this.#records.reports.apply(only, time);
     else if (only.type === 'recordBackup' || 'place' in only) {
       const settings = backupSettingsAfter(this.#settings.reader, only, time);

@@ -1,9 +1,10 @@
 import { type Command, type ContentCommand, isUndo, type WriteCommand } from '../commands/command.ts';
-import { isRegistryCommand, standsAlone } from '../commands/command-table.ts';
+import { isLeaseCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
 import { networkAt } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import { type ClientRows, clearsNetwork } from './hosts/client-rows.ts';
 import type { RecordEdits } from './hosts/record-edits.ts';
+import type { LeaseEdits } from './leases/lease-edits.ts';
 import { byTable } from './operations-by-table.ts';
 import type { Preconditions } from './preconditions.ts';
 import type { Position } from './tables/position.ts';
@@ -19,6 +20,7 @@ interface Parts {
   readonly clients: ClientRows;
   readonly records: RecordEdits;
   readonly conditions: Preconditions;
+  readonly leases: LeaseEdits;
   /** A command that reads or writes more rows than this is large. */
   readonly maxRows: number;
 }
@@ -62,6 +64,7 @@ export class CommandSize {
 
   /** An estimate of the rows that an operation writes. */
   #rowsOf(operation: ContentCommand): number {
+    if (isLeaseCommand(operation)) return this.#parts.leases.rowsOf(operation);
     if (standsAlone(operation)) return 1;
     if (operation.type === 'enrollHost') return ROWS_PER_HOST * operation.nics.length;
     if (operation.type === 'initSettings' || !isRegistryCommand(operation))

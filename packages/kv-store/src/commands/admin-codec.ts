@@ -1,12 +1,12 @@
-import { unreachable } from '@metad/raft-core';
 import type { AdminCommand } from './admin.ts';
 import { COMMANDS } from './command-table.ts';
 import { CommandFormatError, readFlag, readList, readPath, readText, readWholeNumber } from './fields.ts';
 import { type Issuer, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
+import { leaseFields, readLeaseFields } from './lease-codec.ts';
 import type { Plain } from './message-pack.ts';
 
 /**
- * Encodes an AdminCommand: an erase, a command on the records of backups, or one of these commands on the issuer of
+ * Encodes an AdminCommand: an erase, a command on leases or the records of backups, or one of these commands on the issuer of
  * identity tokens (JWTs that name a host) and its signing keys:
  *
  * - `setIssuer` sets the issuer's URL, algorithms and periods. An empty list stands for null, which turns identity off.
@@ -43,7 +43,7 @@ export function adminFields(command: AdminCommand): Plain[] {
     case 'retireBackupPlace':
       return [code, command.place];
     default:
-      return unreachable(command);
+      return leaseFields(command);
   }
 }
 
@@ -84,7 +84,7 @@ export function readAdminFields(code: unknown, next: () => unknown): AdminComman
     case COMMANDS.retireBackupPlace.code:
       return { type: 'retireBackupPlace', place: readText(next()) };
     default:
-      return null;
+      return readLeaseFields(code, next);
   }
 }
 

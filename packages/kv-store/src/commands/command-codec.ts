@@ -38,6 +38,7 @@ import {
   readText,
 } from './fields.ts';
 import { leaderFields, readLeaderFields } from './leader-codec.ts';
+import { readWriteLease, writeLeaseFields } from './lease-codec.ts';
 import { exceedsItems, type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { readRegistryFields, registryFields } from './registry-codec.ts';
 import type { TreeName } from './state-content.ts';
@@ -111,7 +112,7 @@ function decodeUntagged(bytes: Uint8Array): Command {
   const start = fieldsOffset(format);
   if (bytes.byteLength < start) throw new CommandFormatError('the encoded write command is truncated');
   const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
-  if ((write.isByAdmin || write.isStrict) && level < HOSTS_LEVEL)
+  if ((write.isByAdmin || write.isStrict || write.lease) && level < HOSTS_LEVEL)
     throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
   // Only commands above `HOSTS_LEVEL` are checked against the format. Stored logs may have commands of lower levels
   // in any format.
@@ -277,7 +278,8 @@ function readContent(value: unknown): ContentCommand | LeaderCommand {
 /** The fields of a write without its stamp. */
 function writeFields(write: WriteCommand): Plain[] {
   const flags = (write.isByAdmin ? BY_ADMIN : 0) | (write.isStrict ? STRICT : 0);
-  return [write.author, write.idempotencyKey, ...contentOf(write), ...(flags === 0 ? [] : [flags])];
+  const optional = [...(flags === 0 ? [] : [flags]), ...(write.lease ? [writeLeaseFields(write.lease)] : [])];
+  return [write.author, write.idempotencyKey, ...contentOf(write), ...optional];
 }
 
 /** The bits of the optional field that follows the operations. Only the formats from `HOSTS_LEVEL` on can have it. */
@@ -292,6 +294,7 @@ export function contentOf({ preconditions, operations }: WriteCommand): [Plain[]
 
 function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
   const [author, key, preconditions, operations, ...rest] = readList(value);
+  const lease = Array.isArray(rest.at(-1)) && readWriteLease(readList(rest.pop()));
   const flags =
     [BY_ADMIN, STRICT, BY_ADMIN | STRICT].find((one) => rest.length === 1 && one === rest[0]) ?? 0;
   if (rest.length > 0 && flags === 0)
@@ -309,6 +312,7 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
     idempotencyKey: readKey(key),
     ...((flags & BY_ADMIN) !== 0 && { isByAdmin: true }),
     ...((flags & STRICT) !== 0 && { isStrict: true }),
+    ...(lease && { lease }),
     preconditions: readList(preconditions).map(readCondition),
     operations: readOperations(readList(operations)),
   };
@@ -321,7 +325,7 @@ function readOperations(values: readonly unknown[]): Operations {
   const operations = values.map(readOperation);
   if (operations.length > 1 && operations.some(standsAlone))
     throw new CommandFormatError(
-      'an operation that erases old values or changes a guest report, a backup record, the token issuer or its keys must be the only operation in its write',
+      'an operation that erases old values or changes a lease, a guest report, a backup record, the token issuer or its keys must be the only operation in its write',
     );
   return operations;
 }

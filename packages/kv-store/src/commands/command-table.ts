@@ -16,6 +16,7 @@ import {
   SKIPPED_VERSIONS_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
+import type { LeaseCommand } from './lease.ts';
 import type { RegistryCommand } from './registry.ts';
 
 /**
@@ -106,6 +107,11 @@ export const COMMANDS = {
   deleteProfile: { code: 53, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: false },
   enrollHost: { code: 54, level: ENROLLMENT_LEVEL, family: 'registry', isAlone: false, grows: true },
   reattachHost: { code: 55, level: REATTACH_LEVEL, family: 'registry', isAlone: false, grows: true },
+  // The manage API sends these only from `LEASES_LEVEL` on. That level has no write format of its own.
+  acquireLease: { code: 64, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: true },
+  releaseLease: { code: 65, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
+  renewLeases: { code: 66, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
+  advanceLeases: { code: 67, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
 const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
@@ -153,6 +159,12 @@ export function isAdminCommand(command: CodedCommand): command is AdminCommand {
 
 export function isLeaderCommand(command: CodedCommand): command is LeaderCommand {
   return COMMANDS[command.type]?.family === 'leader';
+}
+
+const LEASE_TYPES: readonly CommandType[] = ['acquireLease', 'releaseLease', 'renewLeases', 'advanceLeases'];
+
+export function isLeaseCommand(command: CodedCommand): command is LeaseCommand {
+  return LEASE_TYPES.includes(command.type);
 }
 
 /** Whether the command needs quota and free disk space: see `CommandRow.grows`. A write does if any operation does. */

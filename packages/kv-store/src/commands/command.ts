@@ -1,4 +1,5 @@
 import type { AdminCommand } from './admin.ts';
+import type { WriteLease } from './lease.ts';
 import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
@@ -119,6 +120,8 @@ export interface WriteCommand {
    * set it differently.
    */
   readonly isStrict?: true;
+  /** Needs `LEASES_LEVEL`. A retry may set it differently. */
+  readonly lease?: WriteLease;
   readonly preconditions: readonly Precondition[];
   /** Applied in this order. */
   readonly operations: Operations;
@@ -181,7 +184,7 @@ export const MAX_KEY_BYTES = 255;
 export function writeOf(
   operations: Operations,
   conditions: Partial<
-    Pick<WriteCommand, 'author' | 'idempotencyKey' | 'isByAdmin' | 'isStrict' | 'preconditions'>
+    Pick<WriteCommand, 'author' | 'idempotencyKey' | 'isByAdmin' | 'isStrict' | 'lease' | 'preconditions'>
   > = {},
 ): WriteCommand {
   return {
@@ -213,7 +216,7 @@ export type WriteResult =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different request had the same idempotency key. */
   | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied, because the write conflicts with the existing hosts, or a strict write with the shape of the data. */
+  /** Not applied, because the write conflicts with the existing hosts or leases, or a strict write with the shape of the data. */
   | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
   /** The undo was refused for the reason in `obstacle`. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };

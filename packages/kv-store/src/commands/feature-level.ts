@@ -122,6 +122,9 @@ export const UNCHANGED_RESULT_LEVEL = 10;
 /** The rows of the state have checksums, in columns that an earlier release can't handle: see row-checksums.ts. */
 export const ROW_CHECKSUMS_LEVEL = 10;
 
+/** Adds the commands on leases, and the lease of a write: see lease.ts. */
+export const LEASES_LEVEL = 10;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

@@ -328,9 +328,15 @@ export const CONFLICT_CAUSES = [
   'hasChildren',
   /** A strict write has a list for the data path `address`, which is a branch and not a list. */
   'notAList',
+  /** Somebody holds the lease `address`. */
+  'leaseHeld',
+  /** The acquisition that the write specifies no longer holds the lease `address`. */
+  'leaseLost',
+  /** The lease `address` would have more than `MAX_LEASE_VALUES` values. */
+  'leaseFull',
 ] as const;
 
-/** Why the hosts in the state, or the shape of the data, forbid a write. */
+/** Why the hosts or leases in the state, or the shape of the data, forbid a write. */
 export interface HostConflict {
   readonly cause: (typeof CONFLICT_CAUSES)[number];
   readonly host: string;

@@ -12,6 +12,7 @@ import {
 import type Database from 'better-sqlite3';
 import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
 import { STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
+import { LeaseRows } from '../apply/leases/lease-rows.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
 import { checkKnownLevel, UPGRADE_ADVICE } from '../apply/tables/position.ts';
 import {
@@ -49,6 +50,7 @@ export class StateMachine {
   readonly #file: string;
   readonly #batches: BatchApplier;
   readonly #settings: SettingsTable;
+  readonly #leases: LeaseRows;
   /** @internal */
   readonly checkpoints: StateCheckpoints;
   readonly #size: DatabaseSize;
@@ -94,6 +96,7 @@ export class StateMachine {
     this.#batches = new BatchApplier(file, db, limits, () => this.beforeComparison !== null);
     this.#largeJobs = new LargeJobs(file, limits);
     this.#settings = new SettingsTable(db);
+    this.#leases = new LeaseRows(db);
     this.checkpoints = new StateCheckpoints(file, db, this.#error);
     this.writeLock = new WriteLock(file, db, this.#largeJobs, this.checkpoints);
     this.#size = new DatabaseSize(file, db);
@@ -198,6 +201,14 @@ export class StateMachine {
   /** @internal */
   get isRestored(): boolean {
     return this.#error.run(() => this.#settings.skippedVersions(this).restoredAt > 0);
+  }
+
+  /**
+   * See {@link LeaseRows.nextEndInMs}.
+   * @internal
+   */
+  get nextLeaseEndInMs(): number | null {
+    return this.#error.run(() => this.#leases.nextEndInMs);
   }
 
   /** How far state.db can grow before it needs more disk space. */

@@ -5,6 +5,7 @@ import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/his
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../apply/history/skipped-versions.ts';
 import { RegistryView } from '../apply/hosts/registry-view.ts';
+import { LeaseRows } from '../apply/leases/lease-rows.ts';
 import { type HiddenPage, readHiddenPage } from '../apply/tables/hidden-rows.ts';
 import { decodeRules } from '../apply/tables/rule-table.ts';
 import type { ChangeKind } from '../commands/command.ts';
@@ -278,6 +279,11 @@ export class StateView {
     return text === undefined ? undefined : decodeRules(text);
   }
 
+  /** @internal */
+  leases(): LeaseRows {
+    return this.#openAdditions().leases;
+  }
+
   /** A setting that all nodes share; undefined if it is not set. */
   setting(name: string): string | undefined {
     return this.#openAdditions().setting.get(name);
@@ -392,6 +398,7 @@ function prepareAdditions(db: Database.Database) {
       )
       .raw(),
     kept: new KeptBranches(db),
+    leases: new LeaseRows(db),
     request: db.prepare<[key: string], { author: string | null }>(
       'SELECT author FROM requests LEFT JOIN history USING (version, time) WHERE key = ?',
     ),

@@ -31,6 +31,7 @@ export const OBJECT: Rule = [
 ];
 export const FIELDS: Rule = ['an object with data fields', hasFields];
 export const HEADER_VALUE: Rule = ['a string that is valid in an HTTP header', isHeaderValue];
+export const LEASE: Rule = ['a lease', (value) => matches(/^\d+\/[!-~]+$/)(Object(value).id)];
 export const HEADERS: Rule = [
   'an object of valid HTTP header names and values',
   (headers) =>
@@ -69,7 +70,7 @@ const COMMON_OPTIONS: Readonly<Record<string, Rule>> = {
 /** Options that are meant to prevent or to narrow a write, with their likely misspellings. */
 const RESTRICTIONS = [
   /^on\w{0,3}if$|^if(?:_?(?:no|match|version|exists|absent|present)\w*)?$|^(?:prev_?)?version$|^expected$|^cas$/i,
-  /^(?:dry(?:_?run)?|preview|network|subs?|keys|children|idempotency_?key)$/i,
+  /^(?:dry(?:_?run)?|preview|network|subs?|keys|children|idempotency_?key|(?:if_?)?lease(?:_?id)?)$/i,
 ];
 
 /** Returns the value if it follows the rule. The error does not show the value, which may be a secret. */
@@ -84,7 +85,8 @@ export function checkOptions<T extends object>(options: T, rules: Readonly<Recor
   for (const [name, rule] of Object.entries({ ...COMMON_OPTIONS, ...rules })) {
     const value: unknown = Reflect.get(options, name);
     // A null restriction is more likely the result of a failed read than a request for an unrestricted write.
-    if (value === null && name !== 'onlyIf' && name !== 'subs') checked = { ...checked, [name]: undefined };
+    if (value === null && name !== 'onlyIf' && name !== 'subs' && rule !== LEASE)
+      checked = { ...checked, [name]: undefined };
     else if (rule === AMOUNT && isDecimal(value)) checked = { ...checked, [name]: Number(value) };
     else if (value !== undefined) check(name, value, rule);
   }

@@ -144,6 +144,7 @@ export type {
   ManagedKey,
   SigningAlgorithm,
 } from './managed-identity.ts';
+export type { AcquireOptions, HeldLease, Lease, ManagedLeases } from './managed-leases.ts';
 export type { ManagedProfile, ManagedProfiles, ProfileSettings } from './managed-profiles.ts';
 export type {
   Grant,

@@ -22,6 +22,7 @@ import {
   checkWriteOptions,
   HEADER_VALUE,
   jsonOf,
+  LEASE,
   refuseRestrictions,
 } from './checks.ts';
 import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connection.ts';
@@ -86,6 +87,10 @@ export interface WriteOptions extends CallOptions {
    * program may repeat the call after a restart.
    */
   readonly idempotencyKey?: string | undefined;
+  /** Applies the write only if this lease is still held. Otherwise the write fails with `preconditionFailed`. */
+  readonly ifLease?: { readonly id: string } | undefined;
+  /** Like `ifLease`, and the values that the write sets are deleted when the lease ends. Only for writes of data. */
+  readonly lease?: { readonly id: string } | undefined;
 }
 
 export interface WriteResult extends Warned {
@@ -178,6 +183,15 @@ export class ManageCalls {
     return this.#connection.version;
   }
 
+  /** How long a node may hold a request without the attempt timing out. */
+  get maxHoldMs(): number {
+    return Math.min(this.#attemptTimeoutMs, this.#timeoutMs, DEFAULT_ATTEMPT_TIMEOUT_MS) / 2;
+  }
+
+  get closed(): AbortSignal {
+    return this.#connection.closed;
+  }
+
   /** The response is at least as new as every earlier response, except when `isPast` reads an earlier version. */
   async read(
     target: string,
@@ -232,13 +246,16 @@ export class ManageCalls {
     classify: (answer: NodeAnswer) => AttemptResult<T>,
   ): Promise<T> {
     const { method, target, body, condition, isVersioned = typeof condition === 'object' } = request;
-    const { author = this.#author, idempotencyKey = randomKey(), ...options } = checkWriteOptions(given);
+    const { ifLease, lease, ...others } = checkOptions(given, { ifLease: LEASE, lease: LEASE });
+    const { author = this.#author, idempotencyKey = randomKey(), ...options } = checkWriteOptions(others);
     const headers = {
       accept: 'application/json',
       'idempotency-key': idempotencyKey,
       ...(author === undefined ? {} : { 'x-metad-author': headerText(author) }),
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       ...conditionHeader(condition),
+      ...(ifLease && { 'x-metad-if-lease': ifLease.id }),
+      ...(lease && { 'x-metad-lease': lease.id }),
     };
     const text = 'body' in request ? jsonOf(body) : undefined;
     const result = await this.#call({
@@ -247,8 +264,9 @@ export class ManageCalls {
       options,
       classify,
       // Once "unchanged since version N" is false, it stays false. "absent" and "present" may become true again, and then
-      // a slow node may still apply an earlier attempt.
-      refusesAll: ({ kind }) => isVersioned && kind === 'preconditionFailed',
+      // a slow node may still apply an earlier attempt. A lost lease stays lost.
+      refusesAll: ({ kind, details }) =>
+        (isVersioned && kind === 'preconditionFailed') || details?.remedy === 'acquireLease',
     });
     this.#connection.noteVersion(result.version);
     return result;

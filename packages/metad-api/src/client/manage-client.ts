@@ -43,6 +43,7 @@ import {
   type UnnamedClient,
 } from './managed-hosts.ts';
 import { ManagedIdentity } from './managed-identity.ts';
+import { ManagedLeases } from './managed-leases.ts';
 import { ManagedProfiles } from './managed-profiles.ts';
 import {
   ManagedList,
@@ -125,6 +126,7 @@ export class MetadManageClient {
   readonly mapping: ManagedTree;
   readonly rules: ManagedRules;
   readonly hosts: ManagedHosts;
+  readonly leases: ManagedLeases;
   readonly profiles: ManagedProfiles;
   readonly reports: ManagedReports;
   /** The addresses that have a mapping or rules, and no host. */
@@ -153,6 +155,7 @@ export class MetadManageClient {
     this.mapping = new ManagedTree(this.#calls, 'mapping');
     this.rules = new ManagedRules(this.#calls);
     this.hosts = new ManagedHosts(this.#calls);
+    this.leases = new ManagedLeases(this.#calls);
     this.profiles = new ManagedProfiles(this.#calls);
     this.reports = new ManagedRecords(this.#calls, REPORTS);
     this.clients = new ManagedList(this.#calls, {

@@ -61,6 +61,8 @@ export interface LeavesOptions extends ManageReadOptions {
    * `manage.follow`, which also reports changes to hidden values.
    */
   readonly includeHidden?: boolean | undefined;
+  /** If true, omits the values that belong to a lease. Use it for a copy that outlives the leases. */
+  readonly omitLeased?: boolean | undefined;
 }
 
 export interface FirstLeaves {
@@ -307,14 +309,20 @@ export class ManagedTree {
   ): Promise<SwapResult> {
     const { expected, value } = check('the second argument', swap, OBJECT);
     if (expected !== 'absent') check('expected', expected, VERSION);
+    const { ifLease, lease, ...others } = checkOptions(options);
     const onlyIf = expected === 'absent' ? expected : { version: expected };
     try {
-      const { version } = await this.replace(path, value, { ...checkWriteOptions(options), onlyIf });
+      const { version } = await this.replace(path, value, {
+        ...checkWriteOptions(others),
+        ifLease,
+        lease,
+        onlyIf,
+      });
       return { swapped: true, version };
     } catch (error) {
       const isDefinitelyNotSwapped =
         error instanceof MetadError && error.kind === 'preconditionFailed' && !error.mayHaveApplied;
-      if (!isDefinitelyNotSwapped) throw error;
+      if (!isDefinitelyNotSwapped || error.details?.remedy === 'acquireLease') throw error;
       if (expected !== 'absent' && (await this.#isStillMissing(path, expected, options)))
         throw new MetadError(
           'invalid',
@@ -355,9 +363,18 @@ function leafRequestOf(given: LeavesOptions): { readonly query: Query; readonly 
     pageSize: limit = MAX_PAGE_LEAVES,
     consistency,
     includeHidden,
+    omitLeased,
     ...options
-  } = checkOptions(given, { includeHidden: FLAG });
-  return { query: { consistency, limit, hidden: includeHidden ? 'true' : undefined }, options };
+  } = checkOptions(given, { includeHidden: FLAG, omitLeased: FLAG });
+  return {
+    query: {
+      consistency,
+      limit,
+      hidden: includeHidden ? 'true' : undefined,
+      leased: omitLeased ? 'false' : undefined,
+    },
+    options,
+  };
 }
 
 function expectLeafPage(document: unknown, query: Query): LeafPage {

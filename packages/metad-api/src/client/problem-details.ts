@@ -25,6 +25,10 @@ export const REMEDIES = [
   'waitForBackup',
   /** Repeat the write after `Retry-After`: the node or the leader is overloaded, and has written nothing. */
   'retryLater',
+  /** Wait until the holder's lease has ended. */
+  'waitForLease',
+  /** Stop acting as the holder of the lease, and acquire it again. */
+  'acquireLease',
 ] as const;
 
 /** Identifies what would help. Unlike the words of a message, these names never change. */

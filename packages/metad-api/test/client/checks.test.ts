@@ -211,6 +211,15 @@ test.each(Object.entries(WRITES))('%s checks each argument and its options', asy
   expect((await failure(invoke(manage, name, [...valid, harmless]))).kind).toBe('forbidden');
 });
 
+test.each(Object.entries(WRITES))('%s is never sent without its fence', async (name, valid) => {
+  const { node, manage } = await refusingNode();
+  const { kind } = await failure(invoke(manage, name, [...valid, { ifLease: { id: '1/l' } }]));
+  const fences = node.received
+    .filter(({ method }) => method !== 'GET')
+    .map(({ headers }) => headers['x-metad-if-lease']);
+  expect([kind, fences]).toEqual(kind === 'invalid' ? ['invalid', []] : ['forbidden', ['1/l']]);
+});
+
 test('arbitrary arguments of a write cause no error other than a MetadError', async () => {
   const { manage } = await refusingNode();
   const all = { withBigInt: true, withBoxedValues: true, withDate: true, withMap: true, withSet: true };

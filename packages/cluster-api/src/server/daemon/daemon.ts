@@ -184,6 +184,7 @@ export class Daemon {
     parts.slownessWatch.start(tasks.untilDrain);
     parts.deletedFiles.start(tasks.untilDrain);
     parts.clocks.start(tasks.untilDrain);
+    parts.leaderCalls.leaseClock.start(tasks.untilDrain);
     store.startCheckpoints();
     startChecksumMigration(parts, tasks.untilDrain);
     parts.snapshots.start();

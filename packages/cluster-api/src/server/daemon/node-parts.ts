@@ -417,6 +417,7 @@ export class NodeParts {
       runtime: SYSTEM_RUNTIME,
       currentLevel: () => store.state.featureLevel,
       rowsOf: (command) => store.state.rowsOf(command),
+      nextLeaseEndInMs: () => store.state.nextLeaseEndInMs,
       proposeTimeoutMs: config.limits.proposeTimeoutMs,
       requiredLevel: () => this.#featureLevels.required,
       admissions: this.learners.admissions,

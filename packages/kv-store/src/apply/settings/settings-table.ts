@@ -53,13 +53,18 @@ export class SettingsTable {
     return readKeySet(this.reader);
   }
 
+  /** An empty value removes the setting. */
+  set(name: string, value: string): void {
+    if (value === '') this.#remove.run(name);
+    else this.#set.run(name, value);
+  }
+
   /** Applies commands in order. Returns whether any setting changed. */
   apply(commands: readonly SettingsCommand[]): boolean {
     let hasChanged = false;
     for (const [name, value] of commands.flatMap(({ settings }) => settings)) {
       if (this.get(name) === value) continue;
-      if (value === '') this.#remove.run(name);
-      else this.#set.run(name, value);
+      this.set(name, value);
       hasChanged = true;
     }
     return hasChanged;

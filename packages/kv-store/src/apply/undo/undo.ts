@@ -4,6 +4,7 @@ import type { Leaf, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import { areUndoable, decodeValues } from '../history/history-changes.ts';
 import { IS_UNDOABLE } from '../history/kept-values.ts';
+import { LeaseRows } from '../leases/lease-rows.ts';
 import type { LargeLimits } from '../tables/large-edits.ts';
 import { decodeRules, type RuleCommand } from '../tables/rule-table.ts';
 
@@ -11,10 +12,12 @@ import { decodeRules, type RuleCommand } from '../tables/rule-table.ts';
 export class Undo {
   readonly #limits: LargeLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
+  readonly #leases: LeaseRows;
 
   constructor(db: Database.Database, limits: LargeLimits) {
     this.#limits = limits;
     this.#statements = prepareStatements(db);
+    this.#leases = new LeaseRows(db);
   }
 
   /**
@@ -42,14 +45,15 @@ export class Undo {
     return result;
   }
 
-  /** Commands that restore the values of one tree, in parts of limited size. */
+  /** Commands that restore the values of one tree, in parts of limited size. A value of a lease is treated as absent. */
   *treeCommands(version: Version, tree: TreeName): Generator<readonly TreeCommand[]> {
+    const leased = new Set(tree === 'data' ? this.#leases.replacedBy(version) : []);
     for (let lastPath = ''; ; ) {
       const created: string[] = [];
       const leaves: Leaf[] = [];
       let bytes = 0;
       for (const [path, before] of this.#statements.valuesAfter.iterate(version, tree, lastPath)) {
-        if (before === null) created.push(path);
+        if (before === null || leased.has(path)) created.push(path);
         else leaves.push([path, before]);
         lastPath = path;
         bytes += before?.length ?? 0;

@@ -34,8 +34,17 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
     findPathProblem(below, c.get('port').limits) ??
     findEscape(sent, endpoint, endpoints) ??
     checkParameters(c, query, endpoints) ??
-    findIgnoredBody(c, endpoint)
+    findIgnoredBody(c, endpoint) ??
+    findIgnoredLease(c, endpoint)
   );
+}
+
+/** A change that ignored a lease header would take effect although its sender has lost the lease. */
+function findIgnoredLease(c: PortContext, { declared, basePath }: Endpoint): Problem | null {
+  if (declared === undefined || declared.method === 'get') return null;
+  const sent = ['x-metad-if-lease', 'x-metad-lease'].find((name) => c.get('http').header(name) !== undefined);
+  if (sent === undefined || namesIn(declared.request?.headers).includes(sent)) return null;
+  return badRequest(`${declared.method.toUpperCase()} ${basePath} cannot depend on a lease; omit ${sent}`);
 }
 
 /** A DELETE that lists children in its body would delete their parent. */

@@ -115,12 +115,13 @@ export function invitationRoutes(
     responses: okWith('The invitations, oldest first', z.array(INVITATION)),
   });
   addRoute(app, list, async (c) => respond(c, await run(c.var, { type: 'invitations', action: 'list' })));
+  const headers = WRITE_HEADERS.pick({ 'idempotency-key': true, 'x-metad-author': true });
   const make = createRoute({
     ...common,
     method: 'post',
     operationId: 'createInvitation',
     summary: 'Create an invitation: a secret with which new nodes can join the cluster as learners',
-    request: { headers: WRITE_HEADERS, body: jsonBody(TERMS) },
+    request: { headers, body: jsonBody(TERMS) },
     'x-max-body-values': FEW_VALUES,
     responses: okWith('The invitation. Its secret is never shown again', NEW_INVITATION),
   });
@@ -137,7 +138,7 @@ export function invitationRoutes(
     path: `${PATH}/:id`,
     operationId: 'revokeInvitation',
     summary: 'Revoke an invitation. Learners that have already joined with it remain members',
-    request: { headers: WRITE_HEADERS, params: ID },
+    request: { headers, params: ID },
     responses: okWith('The revoked invitation', INVITATION),
   });
   addRoute(app, revoke, async (c) => {

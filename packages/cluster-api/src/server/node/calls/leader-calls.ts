@@ -1,4 +1,4 @@
-import type { Command, WriteCommand } from '@metad/kv-store';
+import { type Command, encodeCommand, type WriteCommand, writeOf } from '@metad/kv-store';
 import {
   CommandFormatError,
   decodeCommand,
@@ -14,6 +14,7 @@ import { assert, EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
 import { isLargeCommand } from '../consensus/large-commands.ts';
 import { LargeWrites } from './large-writes.ts';
+import { LeaseClock } from './lease-clock.ts';
 import { MemberCalls, type MemberCallsOptions } from './member-calls.ts';
 import { refuse } from './problem.ts';
 import { isExemptFromQuota, type StateQuota } from './state-quota.ts';
@@ -32,6 +33,8 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   readonly currentLevel: () => number;
   /** Estimates the work of applying a command, in rows. Infinity for a large one. */
   readonly rowsOf: (command: Uint8Array) => number;
+  /** See `LeaseClock`. */
+  readonly nextLeaseEndInMs: () => number | null;
   /** Time limit of a write. It may spend half of that waiting for earlier writes to be applied. */
   readonly proposeTimeoutMs: number;
 }
@@ -59,6 +62,7 @@ type Proposal = Extract<Call, { type: 'propose' }>;
 export class LeaderCalls {
   /** Shared with `CallRouter`, so that the leader recognizes a retry that arrives through another node. */
   readonly largeWrites: LargeWrites;
+  readonly leaseClock: LeaseClock;
   readonly #options: LeaderCallsOptions;
   readonly #members: MemberCalls;
   readonly #tickets = new UsedTickets();
@@ -72,6 +76,7 @@ export class LeaderCalls {
     this.#options = options;
     this.largeWrites = new LargeWrites(options);
     this.#members = new MemberCalls(options);
+    this.leaseClock = this.#createLeaseClock();
     const after = (ms: number, action: () => void) => options.runtime.after(ms, action);
     this.#backlog = new WriteQueue({ ...BACKLOG, maxWaitMs: options.proposeTimeoutMs / 2, after });
     this.#checks = new WriteQueue({
@@ -79,6 +84,29 @@ export class LeaderCalls {
       freeCost: 0,
       maxWaitMs: options.proposeTimeoutMs / 4,
       after,
+    });
+  }
+
+  #createLeaseClock(): LeaseClock {
+    const { runtime, node, nextLeaseEndInMs } = this.#options;
+    return new LeaseClock({
+      runtime,
+      ledTerm: () => (node.state.leader === node.id ? node.state.term : null),
+      nextEndInMs() {
+        try {
+          return nextLeaseEndInMs();
+        } catch (error) {
+          node.fail(error);
+          return null;
+        }
+      },
+      // A step must not wait in the backlog, where a later renewal could overtake it.
+      advance: async (elapsedMs) => {
+        const command = encodeCommand(
+          writeOf([{ type: 'advanceLeases', elapsedMs }], { author: 'an expired lease' }),
+        );
+        return (await this.#stampAndPropose({ type: 'propose', command })).type === 'done';
+      },
     });
   }
 
@@ -230,6 +258,7 @@ export class LeaderCalls {
       // After its start this node needs a moment to read the clocks of a majority. The caller tries again.
       if (time === null) return refuse({ type: 'forwardToLeader', leader: null });
       stampWrite(command, { time, undoBytes: this.#undoBytes });
+      this.leaseClock.catchUp();
     }
     return node.propose(command, ticket);
   }

@@ -17,6 +17,8 @@ import { hideProgress, showProgress } from '../framework/progress.ts';
 export interface ReadScope {
   /** Paths of the data, none of which is below another. */
   readonly roots: readonly string[];
+  /** Whether to leave out the values that belong to a lease. */
+  readonly omitLeased?: boolean;
   readonly hosts: boolean;
   readonly ranges: boolean;
   readonly networks: boolean;
@@ -85,7 +87,9 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const roots = new Set(scope.roots);
     for (const root of scope.roots) {
       const { size } = values;
-      await consume(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
+      await consume(client.data.leaves(root, { signal, omitLeased: scope.omitLeased }), ([path, value]) =>
+        values.set(path, value),
+      );
       for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
         if (isAtOrBelow(root, path)) {
           values.set(path, value);

@@ -48,7 +48,15 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const wantsBootFiles: ReadScope['wantsBootFiles'] = (_, host) =>
     !exclude.includes(CLOUD_INIT) && !host?.enrolled;
   const all = await readActualState(
-    { roots: [ROOT], hosts: true, ranges: true, networks: true, profiles: 'optional', wantsBootFiles },
+    {
+      roots: [ROOT],
+      omitLeased: true,
+      hosts: true,
+      ranges: true,
+      networks: true,
+      profiles: 'optional',
+      wantsBootFiles,
+    },
     session,
   );
   const actual = withoutEnrolled(all);

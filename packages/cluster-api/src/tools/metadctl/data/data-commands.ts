@@ -1,6 +1,7 @@
 import { findCommand, getCommand, listCommand } from './data-read.ts';
 import { deleteCommand, putCommand } from './data-write.ts';
 import { editCommand } from './edit.ts';
+import { lockCommand } from './lock.ts';
 import { watchCommand } from './watch.ts';
 
 /** The commands that read and change data. */
@@ -12,4 +13,5 @@ export const DATA_COMMANDS = {
   list: listCommand,
   find: findCommand,
   watch: watchCommand,
+  lock: lockCommand,
 };

@@ -1,6 +1,7 @@
 import type { ContentCommand, HistoryChange, Operations, Precondition, Version } from '@metad/kv-store';
 import {
   isAdminCommand,
+  isLeaseCommand,
   isRecordKind,
   isRegistryCommand,
   isUndo,
@@ -81,6 +82,8 @@ function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | nu
 
 function findOperationLack(view: StateView, identity: Identity, operation: ContentCommand): Problem | null {
   if (isRegistryCommand(operation)) return findFirstLack(identity, needsOfCommand(view, operation));
+  if (isLeaseCommand(operation) && 'name' in operation)
+    return findLack(identity, { scopes: ['write'], path: operation.name });
   if (isAdminCommand(operation)) return findLack(identity, ADMIN);
   switch (operation.type) {
     case 'setRules':
@@ -135,7 +138,7 @@ const NOT_YET: Problem = advised(
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',
   message:
-    "this version can't be undone, because it erased old values or changed credentials, gateways, session settings, or the identity token issuer or its keys; create a new credential or change the settings again instead",
+    "this version can't be undone, because it erased old values or changed leases, credentials, gateways, session settings, or the identity token issuer or its keys; create a new credential or change the settings again instead",
 };
 
 /**
@@ -178,7 +181,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   return isAllowed ? null : CHANGED_MORE;
 }
 
-/** Whether a write changes more than data, and therefore belongs in the audit log. */
+/** Whether a write changes more than data and leases, and therefore belongs in the audit log. */
 export function isAdministrative(operations: Operations): boolean {
-  return operations.some((operation) => !('tree' in operation) || operation.tree !== 'data');
+  return operations.some((one) => ('tree' in one ? one.tree !== 'data' : !isLeaseCommand(one)));
 }

@@ -65,6 +65,7 @@ export const TREE_QUERY = z.object({
   hidden: SWITCH.describe(
     'Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children',
   ),
+  leased: SWITCH.describe('If false, return pages that omit the values that belong to a lease'),
   ...READ_QUERY,
 });
 
@@ -75,6 +76,7 @@ interface Page {
   /** The last path of the previous page. Null for the first page. */
   readonly after: string | null;
   readonly includesHidden: boolean;
+  readonly omitsLeased: boolean;
 }
 
 interface ReadOptions {
@@ -117,8 +119,8 @@ export class TreeReads {
     if (lag !== null) return lag;
     if (selection === null) return NOT_FOUND;
     const { concerns } = selection;
-    // The notifications behind ETags and long polls omit changes of hidden values.
-    const isConditional = !page?.includesHidden;
+    // The notifications behind ETags and long polls omit changes of hidden values, and of a value's lease.
+    const isConditional = !page?.includesHidden && !page?.omitsLeased;
     if (isConditional && search !== null && isWait(search))
       await waitForChange(http, { format, concerns }, this.#parts);
     const unchanged = (version: Version) =>
@@ -214,14 +216,16 @@ function* show(
 function* readPage(
   view: StateView,
   branch: Branch,
-  { limit, after, includesHidden }: Page,
+  { limit, after, includesHidden, omitsLeased }: Page,
   form: Form,
 ): Steps<TreeReadOutcome> {
   const reader = new LeafReader(includesHidden ? withHidden(view) : view, {
     maxLeaves: limit,
     maxBytes: MAX_PAGE_BYTES,
   });
-  const leaves = yield* reader.read({ ...branch, as: null, after });
+  const isPermanent = (path: string) => view.leases().ownerOf(path) === undefined;
+  const takes = omitsLeased && branch.tree === 'data' ? isPermanent : branch.takes;
+  const leaves = yield* reader.read({ ...branch, takes, as: null, after });
   const last = leaves.at(-1);
   if (last === undefined && after === null && branch.path !== ROOT) return refuse(NOT_FOUND);
   // Released clients refuse a whole page if one of its leaves is not a string. So a mapping target that is a list of
@@ -240,23 +244,29 @@ function* readPage(
 }
 
 function readOptions(
-  { limit, cursor, version, hidden }: ReadRequest['query'],
+  { limit, cursor, version, hidden, leased }: ReadRequest['query'],
   path: string,
 ): Checked<ReadOptions> {
   const after = cursor === undefined ? ok(null) : readCursor(cursor, path);
   if (after.type === 'problem') return after;
   const includesHidden = hidden === 'true';
-  if (limit === undefined && after.value === null && !includesHidden) {
+  const omitsLeased = leased === 'false';
+  if (limit === undefined && after.value === null && !includesHidden && !omitsLeased) {
     return ok({ page: null, at: version === undefined ? null : versionOf(version) });
   }
   if (version !== undefined)
     return refuse(
       badRequest(
-        '"version" can\'t be combined with "limit", "cursor" or "hidden"; an earlier version is not available in pages, so read its branches separately',
+        '"version" can\'t be combined with "limit", "cursor", "hidden" or "leased"; an earlier version is not available in pages, so read its branches separately',
       ),
     );
   return ok({
-    page: { limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES), after: after.value, includesHidden },
+    page: {
+      limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES),
+      after: after.value,
+      includesHidden,
+      omitsLeased,
+    },
     at: null,
   });
 }

@@ -3,6 +3,7 @@ import {
   MAX_HOST_ADDRESSES,
   MAX_HOST_CHARACTERS,
   MAX_HOST_ROWS,
+  MAX_LEASE_VALUES,
   networkNameOf,
   profilePathOf,
 } from '@metad/kv-store/internal';
@@ -15,6 +16,19 @@ export function noSuchHost(name: string): Problem {
 
 export function noSuchProfile(name: string): Problem {
   return { reason: 'notFound', message: `no profile is called ${JSON.stringify(name)}` };
+}
+
+export function leaseHeld(name: string): Problem {
+  const held: Problem = { reason: 'conflict', message: `somebody else holds the lease ${name}` };
+  return advised(held, 'wait until it is free', 'waitForLease');
+}
+
+export function leaseLost(name: string): Problem {
+  const lost: Problem = {
+    reason: 'preconditionFailed',
+    message: `the lease ${name} has expired or was released`,
+  };
+  return advised(lost, 'stop the work that depends on it, and acquire it again', 'acquireLease');
 }
 
 /**
@@ -119,6 +133,12 @@ export function describeConflict(
       const message = `${JSON.stringify(address)} ${mismatch}; to replace everything at that path, use POST`;
       return detailed<Problem>({ reason: 'conflict', message }, { path: address });
     }
+    case 'leaseHeld':
+      return leaseHeld(address);
+    case 'leaseLost':
+      return leaseLost(address);
+    case 'leaseFull':
+      return tooLarge(`the lease ${address} can have at most ${MAX_LEASE_VALUES} values; use several leases`);
     default:
       return unreachable(cause);
   }

@@ -27,6 +27,7 @@ import { findReadLack, findWriteLack, isAdministrative } from '../base/permissio
 import type { CheckedWrite, WritePlan, WriteRequest } from '../base/write-plan.ts';
 import { isInUse, refusalOf, suspectGrants } from '../commands/suspect-paths.ts';
 import { readAccessChanges } from './access-changes.ts';
+import { LEASE_HEADERS, readWriteLease } from './lease-headers.ts';
 import { problemOf } from './write-problems.ts';
 
 // Every write of the manage API passes through this file. A route turns its request into a `WritePlan`. `propose`
@@ -47,6 +48,7 @@ export const WRITE_HEADERS = z.object({
     .overwrite(decodeAuthor)
     .refine(isAuthor, 'expected 1 to 128 printable characters, encoded as UTF-8')
     .optional(),
+  ...LEASE_HEADERS,
 });
 
 /**
@@ -130,6 +132,8 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
     : parts.feed.read((view) => authorizeWrite(view, plan, identity, sentKey));
   if (admitted.type === 'problem') return admitted.problem;
   const { operations, idempotencyKey } = admitted.value;
+  const lease = readWriteLease(headers, { identity, operations }, parts);
+  if (lease.type === 'problem') return lease.problem;
 
   // 3. Review hosts, mappings, rules and settings. A write of data needs no review.
   const misspelled =
@@ -152,6 +156,7 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
       ...(isStrict && operations.some((one) => 'tree' in one && one.tree === 'data') && { isStrict }),
       author: authorOf(request, headers['x-metad-author']),
       idempotencyKey,
+      ...(lease.value && { lease: lease.value }),
       preconditions: plan.preconditions ?? [],
       // The state machine lets only an admin change hosts that may request identity tokens.
       ...(isAdministrative(operations) && allows(identity, 'admin') && { isByAdmin: true }),

@@ -70,7 +70,8 @@ export class AssignmentWriter {
       const answer = await propose(c, write, this.#parts);
       const failure = 'reason' in answer ? answer.reason : null;
       if (failure === 'keyReused') return (await freshness.passBarrier()) ?? this.#answerRetry(c, change);
-      if (failure !== 'preconditionFailed') return answer;
+      const hasLostLease = 'reason' in answer && answer.details?.remedy === 'acquireLease';
+      if (failure !== 'preconditionFailed' || hasLostLease) return answer;
     }
     return unavailable(
       'this change timed out while waiting for other changes of gateway assignments, and was not applied; try again',

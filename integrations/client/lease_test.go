@@ -1,0 +1,104 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// leaseNode refuses the first acquisition, grants the later ones, and passes the other requests to `other`.
+func leaseNode(t *testing.T, validFor float64, other http.HandlerFunc) string {
+	var acquisitions atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Metad-Version", "9")
+		switch {
+		case r.URL.Path == "/v1/cluster/status":
+			fmt.Fprint(w, `{"Ok": {"cluster": "c", "release": "0.11.0"}}`)
+		case r.Method != http.MethodPost:
+			other(w, r)
+		case acquisitions.Add(1) == 1:
+			w.WriteHeader(http.StatusConflict)
+		default:
+			fmt.Fprintf(w, `{"name": "/l", "id": "7/l", "token": 7, "validFor": %g}`, validFor)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func refuseAsLost(w http.ResponseWriter, _ *http.Request) {
+	w.WriteHeader(http.StatusPreconditionFailed)
+	fmt.Fprint(w, `{"message": "lost", "details": {"remedy": "acquireLease"}}`)
+}
+
+func acquireAt(t *testing.T, ttl time.Duration, nodes ...string) (*Manage, *Lease) {
+	manage, err := NewManage(ManageOptions{Options: Options{Nodes: nodes}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lease, err := manage.Acquire(t.Context(), "/l", LeaseOptions{TTL: ttl})
+	if err != nil || lease.Token != 7 {
+		t.Fatal(lease, err)
+	}
+	return manage, lease
+}
+
+func TestLeaseFencesWritesAndIsReleased(t *testing.T) {
+	requests := make(chan string, 2)
+	manage, lease := acquireAt(t, time.Hour, leaseNode(t, 3600, func(w http.ResponseWriter, r *http.Request) {
+		requests <- fmt.Sprint(r.Method, " ", r.RequestURI, " ", r.Header.Get("X-Metad-If-Lease"), " ", r.Header.Get("X-Metad-Lease"))
+		refuseAsLost(w, r)
+	}))
+	_, err := manage.Write(t.Context(), Write{Method: "PUT", Path: "/v1/data/a", IfLease: lease, Lease: lease})
+	if got := <-requests; !errors.Is(err, ErrLeaseLost) || got != "PUT /v1/data/a 7/l 7/l" {
+		t.Error(got, err)
+	}
+	err = lease.Release(t.Context())
+	if got := <-requests; err != nil || got != "DELETE /v1/leases/l?token=7  " || lease.Context().Err() == nil {
+		t.Error(got, err)
+	}
+}
+
+func TestLeaseEndsWhenRenewalsHang(t *testing.T) {
+	_, lease := acquireAt(t, time.Second, leaseNode(t, 1, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	<-lease.Context().Done()
+	if cause := context.Cause(lease.Context()); !errors.Is(cause, ErrLeaseLost) {
+		t.Error(cause)
+	}
+}
+
+func TestRenewalsLeaveANodeThatHangs(t *testing.T) {
+	var hung atomic.Pointer[string]
+	handler := func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPut {
+			return
+		}
+		if hung.CompareAndSwap(nil, &r.Host); *hung.Load() == r.Host {
+			<-r.Context().Done()
+			return
+		}
+		refuseAsLost(w, r)
+	}
+	_, lease := acquireAt(t, 2*time.Second, leaseNode(t, 2, handler), leaseNode(t, 2, handler))
+	<-lease.Context().Done()
+	if cause := context.Cause(lease.Context()); !HasStatus(cause, http.StatusPreconditionFailed) {
+		t.Error(cause)
+	}
+}
+
+func TestALateResponseIsConfirmedByARenewal(t *testing.T) {
+	var renewals atomic.Int32
+	_, lease := acquireAt(t, time.Hour, leaseNode(t, 1, func(w http.ResponseWriter, r *http.Request) {
+		if renewals.Add(1) == 1 {
+			refuseAsLost(w, r)
+		}
+	}))
+	if renewals.Load() != 2 || lease.Release(t.Context()) != nil {
+		t.Error(renewals.Load())
+	}
+}

@@ -1,0 +1,122 @@
+import type Database from 'better-sqlite3';
+import { LEASE_CLOCK_LAG_MS, type LeaseId, MAX_LEASE_MS } from '../../commands/lease.ts';
+import { rangeBelow } from '../../commands/path.ts';
+import type { Setting } from '../../commands/state-content.ts';
+
+const PREFIX = 'lease/';
+
+/** The names of the settings that store the leases. Names and paths begin with a slash, and numbers sort as text. */
+export const LEASE_KEYS = {
+  /** The lease clock, in milliseconds. */
+  clock: `${PREFIX}clock`,
+  /** A `StoredLease` as JSON. */
+  lease: (name: string) => `${PREFIX}held${name}`,
+  /** The index of the leases by their end. Its value is the name. */
+  end: (endsAt: number, name: string) => `${PREFIX}end/${sortable(endsAt)}${name}`,
+  /** The token of the lease to which a value belongs. */
+  owner: (path: string) => `${PREFIX}owner${path}`,
+  /** The index of the values by their lease. Its value is the path. */
+  value: (token: number, path: string) => `${PREFIX}value/${token}${path}`,
+  /** Marks a value of a lease that a version has replaced or removed. Its value is the path. */
+  replaced: (version: number, path: string) => `${PREFIX}replaced/${sortable(version)}${path}`,
+} as const;
+
+function sortable(number: number): string {
+  return String(number).padStart(16, '0');
+}
+
+export interface StoredLease extends LeaseId {
+  readonly holder: string;
+  readonly ttlMs: number;
+  /** The lease is held until the lease clock reaches this time. Its rows may be removed a few entries later. */
+  readonly endsAt: number;
+}
+
+/** Reads the leases. */
+export class LeaseRows {
+  readonly #get: Database.Statement<[name: string], string>;
+  readonly #between: Database.Statement<[after: string, before: string, limit: number], Setting>;
+
+  constructor(db: Database.Database) {
+    this.#get = db.prepare<[string], string>('SELECT value FROM settings WHERE name = ?').pluck();
+    this.#between = db
+      .prepare<[string, string, number], Setting>(
+        'SELECT name, value FROM settings WHERE name > ? AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
+      )
+      .raw();
+  }
+
+  get clock(): number {
+    return Number(this.#get.get(LEASE_KEYS.clock) ?? 0);
+  }
+
+  /** The time until the next lease ends, or null if there is no lease. */
+  get nextEndInMs(): number | null {
+    const [first] = this.endingBefore(Number.MAX_SAFE_INTEGER, 1);
+    return first === undefined ? null : first.endsAt - this.clock;
+  }
+
+  /** Also returns a lease that has ended and is not removed yet. */
+  find(name: string): StoredLease | undefined {
+    const text = this.#get.get(LEASE_KEYS.lease(name));
+    return text === undefined ? undefined : JSON.parse(text);
+  }
+
+  /** Returns the lease if this acquisition still holds it. */
+  held({ name, token }: LeaseId, clock = this.clock): StoredLease | undefined {
+    const lease = this.find(name);
+    return lease?.token === token && lease.endsAt > clock ? lease : undefined;
+  }
+
+  /** The first `limit` leases at or below a path, in byte order. `after` is null, or the last name of the previous page. */
+  page(path: string, after: string | null, limit: number): StoredLease[] {
+    const { from, to } = rangeBelow(path);
+    const start = after === null || after === path ? from : after;
+    const below = this.between(LEASE_KEYS.lease(start), LEASE_KEYS.lease(to), limit);
+    const own = after === null ? this.find(path) : undefined;
+    return [...(own ? [own] : []), ...below.map(([, text]) => JSON.parse(text))].slice(0, limit);
+  }
+
+  endingBefore(time: number, limit: number): StoredLease[] {
+    const rows = this.between(LEASE_KEYS.end(0, ''), LEASE_KEYS.end(time, ''), limit);
+    return rows.flatMap(([, name]) => this.find(name) ?? []);
+  }
+
+  /** The token of the lease to which the value at a path belongs. */
+  ownerOf(path: string): number | undefined {
+    const token = this.#get.get(LEASE_KEYS.owner(path));
+    return token === undefined ? undefined : Number(token);
+  }
+
+  /** The paths of the first `limit` values below a path that belong to any lease. */
+  ownedBelow(path: string, limit = -1): string[] {
+    const { from, to } = rangeBelow(path);
+    const rows = this.between(LEASE_KEYS.owner(from), LEASE_KEYS.owner(to), limit);
+    return rows.map(([key]) => key.slice(LEASE_KEYS.owner('').length));
+  }
+
+  valuesOf(token: number): string[] {
+    return this.between(LEASE_KEYS.value(token, '/'), LEASE_KEYS.value(token, '0')).map(([, path]) => path);
+  }
+
+  /** The paths whose values belonged to a lease when this version replaced or removed them. */
+  replacedBy(version: number): string[] {
+    const rows = this.between(LEASE_KEYS.replaced(version, ''), LEASE_KEYS.replaced(version + 1, ''));
+    return rows.map(([, path]) => path);
+  }
+
+  /** Both bounds are exclusive. */
+  between(after: string, before: string, limit = -1): Setting[] {
+    return this.#between.all(after, before, limit);
+  }
+}
+
+/**
+ * Returns the leases' settings for a restored cluster, with a clock at which all leases have ended. A holder in the
+ * backup may have been replaced since, so it must not pass a fence again. The first leader deletes the values.
+ */
+export function restoredLeaseSettings(before: readonly Setting[]): Setting[] {
+  const settings = new Map(before.filter(([name]) => name.startsWith(PREFIX)));
+  const clock = Number(settings.get(LEASE_KEYS.clock) ?? 0) + MAX_LEASE_MS + LEASE_CLOCK_LAG_MS;
+  return settings.size === 0 ? [] : [...settings.set(LEASE_KEYS.clock, String(clock))];
+}

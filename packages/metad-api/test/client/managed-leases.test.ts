@@ -1,0 +1,97 @@
+import { once } from 'node:events';
+import { writeOf } from '@metad/kv-store';
+import { LEASES_LEVEL } from '@metad/kv-store/internal';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { waitFor } from '../../../../test/wait-for.ts';
+import { MetadManageClient } from '../../src/client/index.ts';
+import { listening } from '../support/listening.ts';
+import { TestNode } from '../support/test-node.ts';
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+async function start() {
+  const node = new TestNode();
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: LEASES_LEVEL }]);
+  const { port } = await listening(node.apps.manage.listener);
+  const manage = new MetadManageClient({ endpoints: [`http://127.0.0.1:${port}`] });
+  onTestFinished(() => manage.close());
+  const expire = () => node.replica.applyAll([writeOf([{ type: 'advanceLeases', elapsedMs: 100_000 }])]);
+  return { node, manage, expire };
+}
+
+test('a released lease passes to the waiting client, and its values and its fence end', async () => {
+  const { node, manage } = await start();
+  const first = await manage.leases.acquire('/l', { ttlMs: 60_000, holder: 'a' });
+  await manage.data.replace('/a', '1', { lease: first });
+  await manage.data.compareAndSet('/b', { expected: 'absent', value: '2' }, { ifLease: first });
+  expect(await all(manage.data.leaves('/', { omitLeased: true }))).toEqual([['/b', '2']]);
+  await expect(manage.leases.acquire('/l', { ttlMs: 1000, waitMs: 0 })).rejects.toMatchObject({
+    status: 409,
+  });
+  const second = manage.leases.acquire('/l', { ttlMs: 60_000, holder: 'b' });
+  await waitFor(() => expect(node.apps.waiters()).toBe(1));
+  await first.release();
+  await first.release();
+  expect([first.signal.aborted, (await second).token > first.token]).toEqual([true, true]);
+  expect(await manage.leases.get('l')).toMatchObject({ holder: 'b' });
+  expect(await manage.leases.get('/')).toBeNull();
+  expect(await all(manage.leases.list())).toHaveLength(1);
+  expect(await manage.data.get('/a')).toMatchObject({ found: false });
+  await expect(
+    manage.data.compareAndSet('/c', { expected: 'absent', value: '' }, { ifLease: first }),
+  ).rejects.toMatchObject({
+    kind: 'preconditionFailed',
+  });
+  manage.close();
+  await waitFor(async () => expect((await second).signal.aborted).toBe(true));
+});
+
+test('an option that is not a lease is refused, instead of sending the write without its fence', async () => {
+  const { node, manage } = await start();
+  for (const options of [{ ifLease: null }, { ifLease: '1/l' }, { lease: {} }, { leaseId: '1/l' }])
+    await expect(manage.data.replace('/a', '1', options as object)).rejects.toMatchObject({
+      kind: 'invalid',
+    });
+  expect(node.replica.writes).toEqual([]);
+});
+
+test('the client renews a lease, and signals a loss that the cluster reports', async () => {
+  const { manage, expire } = await start();
+  const lease = await manage.leases.acquire('/l', { ttlMs: 1000 });
+  const { deadline } = lease;
+  await waitFor(() => expect(lease.deadline).toBeGreaterThan(deadline));
+  expire();
+  await once(lease.signal, 'abort');
+  expect(lease.signal.reason).toMatchObject({ kind: 'preconditionFailed' });
+});
+
+test('the client signals the loss before its deadline if renewals hang', async () => {
+  const { node, manage } = await start();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const lease = await manage.leases.acquire('/l', { ttlMs: 10_000 });
+  node.replica.propose = () => new Promise(() => undefined);
+  await vi.advanceTimersByTimeAsync(8900);
+  expect(lease.signal.aborted).toBe(false);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(lease.signal.reason).toMatchObject({ message: expect.stringContaining('renewed in time') });
+});
+
+test('a client that is paused before it reads the response is not told that it holds an expired lease', async () => {
+  const { node, manage, expire } = await start();
+  let pausedMs = 0;
+  const now = performance.now.bind(performance);
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + pausedMs);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const propose = node.replica.propose.bind(node.replica);
+  node.replica.propose = (write) => {
+    if (write.operations[0]?.type === 'renewLeases') expire();
+    else pausedMs = 11_000;
+    return propose(write);
+  };
+  expect((await manage.leases.acquire('/l', { ttlMs: 10_000 })).token).toBe(3);
+});

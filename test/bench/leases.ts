@@ -1,0 +1,122 @@
+// Compares leases with etcd's JSON gateway, on three nodes each: node test/bench/leases.ts [LEASES]
+// It measures the CPU time of a renewal, summed over all nodes, and the time from a release until a waiting client holds the lock.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { Agent, request } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { untilHighestLevel } from '../faults/feature-level.ts';
+import { Cluster } from '../harness/cluster.ts';
+import { CpuClock } from './cpu-clock.ts';
+import { etcdVersion, startEtcd } from './etcd.mjs';
+
+const LEASES = Number(process.argv[2] ?? 10_000);
+const CONNECTIONS = 64;
+const TAKEOVERS = 41;
+const TTL = 3600;
+
+type Action = () => Promise<unknown>;
+
+interface Subject {
+  readonly pids: readonly (number | undefined)[];
+  /** Resolves to the function that renews the lease. */
+  readonly grant: (at: number) => Promise<Action>;
+  /** Waits for the lock, and resolves to the function that releases it. */
+  readonly lock: () => Promise<Action>;
+}
+
+const agent = new Agent({ keepAlive: true });
+
+function call<T>(port: number, method: string, path: string, body?: unknown): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const options = { host: '127.0.0.1', port, method, path, agent, headers: { accept: 'application/json' } };
+    const sent = request(options, async (reply) => {
+      const content = await text(reply);
+      if (reply.statusCode === 200) resolve(JSON.parse(content));
+      else reject(new Error(`${method} ${path}: ${content}`));
+    });
+    sent.on('error', reject).end(JSON.stringify(body));
+  });
+}
+
+async function inParallel(actions: readonly Action[]): Promise<void> {
+  const left = actions.values();
+  const work = async () => {
+    for (const action of left) await action();
+  };
+  await Promise.all(Array.from({ length: CONNECTIONS }, work));
+}
+
+async function measure(name: string, { pids, grant, lock }: Subject): Promise<void> {
+  const renewals: Action[] = [];
+  await inParallel(Array.from({ length: LEASES }, (_, at) => async () => renewals.push(await grant(at))));
+  await inParallel(renewals);
+  const clocks = pids.map((pid) => new CpuClock({ pid }));
+  const cpuMs = () => clocks.reduce((sum, clock) => sum + clock.ms(), 0);
+  const before = cpuMs();
+  await inParallel(renewals);
+  const renewalUs = ((cpuMs() - before) / LEASES) * 1000;
+  const takeovers: number[] = [];
+  for (let release = await lock(); takeovers.length < TAKEOVERS; ) {
+    const waiting = lock();
+    await sleep(50);
+    const releasedAt = performance.now();
+    const released = release();
+    release = await waiting;
+    takeovers.push(performance.now() - releasedAt);
+    await released;
+  }
+  const median = takeovers.toSorted((a, b) => a - b)[TAKEOVERS >> 1];
+  console.log(
+    `${name}: ${renewalUs.toFixed(0)} µs of CPU time per renewal, median takeover ${median?.toFixed(1)} ms`,
+  );
+}
+
+const cluster = new Cluster();
+try {
+  await cluster.form(3);
+  await untilHighestLevel(cluster);
+  const port = cluster.node(await cluster.leader()).ports.manage;
+  const acquire = async (path: string, method: string) => {
+    const { token } = await call<{ token: number }>(port, 'POST', path, { ttl: TTL, wait: 60 });
+    return () => call(port, method, `${path}?token=${token}`);
+  };
+  await measure('metad', {
+    pids: cluster.ids.map((id) => cluster.process(id).pid),
+    grant: (at) => acquire(`/v1/leases/l/${at}`, 'PUT'),
+    lock: () => acquire('/v1/leases/lock', 'DELETE'),
+  });
+} finally {
+  await cluster.close();
+}
+
+if (etcdVersion() !== null) {
+  const folder = mkdtempSync(join(tmpdir(), 'metad-bench-'));
+  const etcd = await startEtcd(folder);
+  const post = <T>(path: string, body: unknown) => call<T>(etcd.leader.client, 'POST', `/v3/${path}`, body);
+  const grant = () => post<{ ID: string }>('lease/grant', { TTL });
+  try {
+    await measure(`${etcdVersion()}`, {
+      pids: etcd.children.map(({ pid }) => pid),
+      grant: () =>
+        grant().then(
+          ({ ID }) =>
+            () =>
+              post('lease/keepalive', { ID }),
+        ),
+      async lock() {
+        const { key } = await post<{ key: string }>('lock/lock', {
+          name: btoa('lock'),
+          lease: (await grant()).ID,
+        });
+        return () => post('lock/unlock', { key });
+      },
+    });
+  } finally {
+    await etcd.stop();
+    rmSync(folder, { recursive: true });
+  }
+}
+agent.destroy();
