@@ -6,11 +6,11 @@ import { type Version, version } from '@metad/kv-store';
  * shared version changes at once, so a read never returns an older state than this node has confirmed.
  */
 export class AppliedVersion {
-  /** The shared memory, for the other thread. Its cells are: version, replacements, isWatched, hasAllWrites. */
+  /** The shared memory, for the other thread. Its cells are: version, replacements, hasAllWrites. */
   readonly buffer: SharedArrayBuffer;
   readonly #cell: BigInt64Array;
 
-  constructor(buffer = new SharedArrayBuffer(4 * BigInt64Array.BYTES_PER_ELEMENT)) {
+  constructor(buffer = new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT)) {
     this.buffer = buffer;
     this.#cell = new BigInt64Array(buffer);
   }
@@ -33,21 +33,12 @@ export class AppliedVersion {
     Atomics.add(this.#cell, 1, 1n);
   }
 
-  /** Whether the HTTP thread needs each batch immediately. See `ChangeDemand`. */
-  get isWatched(): boolean {
+  /** Whether this node is the sole voter, and has applied its whole log. A message could arrive too late to revoke that. */
+  get hasAllWrites(): boolean {
     return Atomics.load(this.#cell, 2) === 1n;
   }
 
-  setWatched(isWatched: boolean): void {
-    Atomics.store(this.#cell, 2, isWatched ? 1n : 0n);
-  }
-
-  /** Whether this node is the sole voter, and has applied its whole log. A message could arrive too late to revoke that. */
-  get hasAllWrites(): boolean {
-    return Atomics.load(this.#cell, 3) === 1n;
-  }
-
   setHasAllWrites(hasAllWrites: boolean): void {
-    Atomics.store(this.#cell, 3, hasAllWrites ? 1n : 0n);
+    Atomics.store(this.#cell, 2, hasAllWrites ? 1n : 0n);
   }
 }

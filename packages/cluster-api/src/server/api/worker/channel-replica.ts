@@ -275,12 +275,6 @@ export class ChannelReplica implements Replica {
     return this.#watch.isStuck ? { ...this.#status, isStuck: true } : this.#status;
   }
 
-  /** Tells the consensus thread whether this thread needs each change immediately. */
-  setWatched(isWatched: boolean): void {
-    this.#appliedVersion.setWatched(isWatched);
-    if (isWatched) this.#post({ type: 'watching' });
-  }
-
   #read<T>(reader: (view: StateView) => T): T {
     if (this.#replacements !== this.#appliedVersion.replacements) this.#takeReplacement();
     return this.#database.readInTurn(this.version(), reader);

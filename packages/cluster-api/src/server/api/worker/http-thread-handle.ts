@@ -104,7 +104,7 @@ export class HttpThreadHandle {
     this.#options = options;
     const { port1, port2 } = new MessageChannel();
     this.#channel = port1;
-    this.#outbox = new Outbox(port1, this.#appliedVersion);
+    this.#outbox = new Outbox(port1);
     this.#channel.on('message', (message: ToConsensus) => this.#receive(message));
     const data: HttpThreadData = { config: options.config, appliedVersion: this.#appliedVersion.buffer };
     // Otherwise the HTTP thread might start the log thread, which must outlive the HTTP thread.
@@ -240,9 +240,6 @@ export class HttpThreadHandle {
         return;
       case 'pong':
         this.#watch?.noteAnswer();
-        return;
-      case 'watching':
-        this.#outbox.flush();
         return;
       case 'barrier':
         void this.#passBarrier(message.id);

@@ -29,7 +29,6 @@ import { closeRequest, failRequest, outsideRequest } from '../ports/request-scop
 import type { ServerPort } from '../ports/server-port.ts';
 import { AppliedVersion } from './applied-version.ts';
 import { cacheMetrics } from './cache-metrics.ts';
-import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { debugRoute } from './debug-route.ts';
@@ -243,7 +242,6 @@ function serveNode(
       apps.observations.followStatus();
     },
     onStop: () => {
-      demand.stop();
       signer.stop();
       apps.stop();
       void closeAll(ports, channel).then(() => state.close());
@@ -275,10 +273,6 @@ function serveNode(
   const answer = async (query: string) =>
     query === ADDRESS_QUERY ? ownAddress : apps.observations.answer(query);
   answerPeerQueries(replica.peerQueries, answer, onError);
-  const demand = new ChangeDemand({
-    waiting: () => apps.waiters(),
-    onChange: (isWatched) => replica.setWatched(isWatched),
-  });
   let hasServed = false;
   /**
    * Clients may treat any response of the metadata port as data, so the port refuses connections while the node cannot
@@ -306,7 +300,6 @@ function serveNode(
     }
   };
   const beforeRead = (): void => {
-    demand.noteRequest();
     if (replica.isAheadOfBatches) outsideRequest(takeChanges);
   };
   const withFreshChanges =
@@ -322,7 +315,7 @@ function serveNode(
     networks: new Map(
       config.networkListen?.map(({ network }) => [network, withFreshChanges(apps.networkListener(network))]),
     ),
-    manage: demand.noting(manageListener(apps, replica, config)),
+    manage: manageListener(apps, replica, config),
     accounts: apps.claimants,
     admitGateway(socket, fingerprint) {
       try {

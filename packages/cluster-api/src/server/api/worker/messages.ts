@@ -65,8 +65,6 @@ export type ToConsensus =
   | TokenDone
   /** The client of the task has disconnected. */
   | { readonly type: 'abortTask'; readonly id: number }
-  /** A client needs changes: send the batches that `Outbox` holds back. */
-  | { readonly type: 'watching' }
   /** The HTTP thread has opened the new state file, after a snapshot or a rewrite has replaced the old one. */
   | { readonly type: 'reopened' }
   /** Both ports are open. They refuse clients until the thread serves. */

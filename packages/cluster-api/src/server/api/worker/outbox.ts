@@ -1,11 +1,7 @@
 import type { AppliedBatch } from '@metad/kv-store';
 import type { ProposeOutcome } from '@metad/metad-api';
-import type { AppliedVersion } from './applied-version.ts';
 import type { PackedOutcomes, ToHttp } from './messages.ts';
 import { type PackedBatch, packChange } from './packing.ts';
-
-/** Bounds the memory for held changes, and the delay of the first request that needs them. */
-const MAX_HELD_CHANGES = 1024;
 
 interface Channel {
   postMessage(message: ToHttp, transferred?: readonly ReadableStream[]): void;
@@ -14,23 +10,19 @@ interface Channel {
 /**
  * Sends messages from the consensus thread to the HTTP thread, in order. Each message wakes the HTTP thread, so the
  * batches and outcomes of one turn of the event loop become one message. A batch lists the changes of applied entries;
- * an outcome answers a proposal. While no client needs changes, batches are held back longer, at most until another
- * message is sent.
+ * an outcome answers a proposal.
  */
 export class Outbox {
   readonly #channel: Channel;
-  readonly #appliedVersion: Pick<AppliedVersion, 'isWatched'>;
   #changes: (string | number)[] = [];
-  #changeCount = 0;
   #lastBatch: AppliedBatch | null = null;
   /** Alternating proposal ids and versions: the short form for ordinary applied writes. See `PackedOutcomes`. */
   #appliedPairs: number[] = [];
   #otherOutcomes: { id: number; outcome: ProposeOutcome }[] = [];
   #isScheduled = false;
 
-  constructor(channel: Channel, appliedVersion: Pick<AppliedVersion, 'isWatched'>) {
+  constructor(channel: Channel) {
     this.#channel = channel;
-    this.#appliedVersion = appliedVersion;
   }
 
   /** `transferred` lists the streams in the message, which only the other thread can read from now on. */
@@ -38,17 +30,16 @@ export class Outbox {
     message: Exclude<ToHttp, { type: 'applied' | 'outcomes' }>,
     transferred: readonly ReadableStream[] = [],
   ): void {
-    this.flush();
+    this.#flush();
     this.#channel.postMessage(message, transferred);
   }
 
   postBatch(batch: AppliedBatch): void {
-    if (batch.stateFile !== undefined) this.flush();
+    if (batch.stateFile !== undefined) this.#flush();
     for (const change of batch.changes) packChange(change, this.#changes);
-    this.#changeCount += batch.changes.length;
     this.#lastBatch = batch;
-    if (batch.stateFile !== undefined || this.#changeCount >= MAX_HELD_CHANGES) this.flush();
-    else if (this.#appliedVersion.isWatched) this.#flushAfterTurn();
+    if (batch.stateFile !== undefined) this.#flush();
+    else this.#flushAfterTurn();
   }
 
   postOutcome(id: number, outcome: ProposeOutcome): void {
@@ -58,8 +49,7 @@ export class Outbox {
     this.#flushAfterTurn();
   }
 
-  /** Sends all held batches and outcomes. */
-  flush(): void {
+  #flush(): void {
     const batch = this.#takeBatch();
     const outcomes = this.#takeOutcomes();
     if (outcomes !== null) this.#channel.postMessage({ type: 'outcomes', batch, ...outcomes });
@@ -76,7 +66,7 @@ export class Outbox {
     queueMicrotask(() =>
       process.nextTick(() => {
         this.#isScheduled = false;
-        this.flush();
+        this.#flush();
       }),
     );
   }
@@ -87,7 +77,6 @@ export class Outbox {
     const batch = { ...last, changes: this.#changes };
     this.#lastBatch = null;
     this.#changes = [];
-    this.#changeCount = 0;
     return batch;
   }
 

@@ -255,14 +255,6 @@ test('a subscriber reads the state of its batch, even when another replacement f
   expect([await next(), await next()]).toEqual([{ type: 'reopened' }, { type: 'reopened' }]);
 });
 
-test('setWatched changes the shared memory at once, and requests the held batches', async () => {
-  replica.setWatched(true);
-  expect(applied.isWatched).toBe(true);
-  expect(await next()).toEqual({ type: 'watching' });
-  replica.setWatched(false);
-  expect(applied.isWatched).toBe(false);
-});
-
 test.for<ToHttp>([
   { type: 'outcomes', batch: null, applied: [1, 0], others: [] },
   { type: 'barrier', id: 1, outcome: { type: 'ready' } },

@@ -1,8 +1,6 @@
 import { type AppliedBatch, type Change, version } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { AppliedVersion } from '../../../../src/server/api/worker/applied-version.ts';
-import { ChangeDemand, QUIET_MS } from '../../../../src/server/api/worker/change-demand.ts';
+import { expect, test } from 'vitest';
 import type { ToHttp } from '../../../../src/server/api/worker/messages.ts';
 import { Outbox } from '../../../../src/server/api/worker/outbox.ts';
 import { unpackBatch } from '../../../../src/server/api/worker/packing.ts';
@@ -24,12 +22,11 @@ type Sent = Exclude<ToHttp, { type: 'applied' | 'outcomes' }> | { type: string; 
 
 function open() {
   const sent: Sent[] = [];
-  const appliedVersion = new AppliedVersion();
   const postMessage = (message: ToHttp) => {
     const hasBatch = message.type === 'applied' || message.type === 'outcomes';
     sent.push(hasBatch ? { ...message, batch: message.batch && unpackBatch(message.batch) } : message);
   };
-  return { sent, appliedVersion, outbox: new Outbox({ postMessage }, appliedVersion) };
+  return { sent, outbox: new Outbox({ postMessage }) };
 }
 
 const BARRIER = { type: 'barrier', id: 1, outcome: { type: 'ready' } } as const;
@@ -37,9 +34,8 @@ const BARRIER = { type: 'barrier', id: 1, outcome: { type: 'ready' } } as const;
 /** Resolves after this turn of the event loop. */
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-test('while clients need changes, the batches of a turn are sent together at its end', async () => {
-  const { sent, appliedVersion, outbox } = open();
-  appliedVersion.setWatched(true);
+test('the batches of a turn are sent together at its end', async () => {
+  const { sent, outbox } = open();
   outbox.postBatch(batch(1));
   outbox.postBatch(batch(2));
   await turn();
@@ -50,23 +46,20 @@ test('while clients need changes, the batches of a turn are sent together at its
 });
 
 test('a batch and all outcomes of the same turn are one message', async () => {
-  const { sent, appliedVersion, outbox } = open();
+  const { sent, outbox } = open();
   const others = [
     { id: 8, outcome: { type: 'applied', version: version(4), repeated: true } },
     { id: 9, outcome: { type: 'unknown', message: 'who knows' } },
   ] as const;
-  for (const isWatched of [true, false]) {
-    appliedVersion.setWatched(isWatched);
-    outbox.postBatch(batch(1));
-    const settled = (async () => {
-      for (let i = 0; i < 10; i++) await null;
-      outbox.postOutcome(7, { type: 'applied', version: version(5), repeated: false });
-      for (const { id, outcome } of others) outbox.postOutcome(id, outcome);
-    })();
-    await Promise.all([settled, turn()]);
-    const message = { type: 'outcomes', batch: batch(1), applied: [7, 5], others };
-    expect(sent.splice(0)).toEqual([message]);
-  }
+  outbox.postBatch(batch(1));
+  const settled = (async () => {
+    for (let i = 0; i < 10; i++) await null;
+    outbox.postOutcome(7, { type: 'applied', version: version(5), repeated: false });
+    for (const { id, outcome } of others) outbox.postOutcome(id, outcome);
+  })();
+  await Promise.all([settled, turn()]);
+  const message = { type: 'outcomes', batch: batch(1), applied: [7, 5], others };
+  expect(sent.splice(0)).toEqual([message]);
 });
 
 test('an outcome without a batch is a message', async () => {
@@ -75,20 +68,6 @@ test('an outcome without a batch is a message', async () => {
   await turn();
   const others = [{ id: 7, outcome: { type: 'unknown', message: 'who knows' } }];
   expect(sent).toEqual([{ type: 'outcomes', batch: null, applied: [], others }]);
-});
-
-test('while no client needs changes, batches are held back and then sent as one', async () => {
-  const { sent, appliedVersion, outbox } = open();
-  for (const at of [1, 2, 3]) outbox.postBatch(batch(at));
-  await turn();
-  expect(sent).toEqual([]);
-  appliedVersion.setWatched(true);
-  outbox.flush();
-  expect(sent).toEqual([{ type: 'applied', batch: batch(3, [change(1), change(2), change(3)]) }]);
-  outbox.flush();
-  outbox.postBatch(batch(4));
-  await turn();
-  expect(sent.slice(1)).toEqual([{ type: 'applied', batch: batch(4) }]);
 });
 
 test('a batch is sent before any later message', () => {
@@ -102,7 +81,7 @@ test('a batch is sent before any later message', () => {
   expect(sent).toEqual([...order, BARRIER, BARRIER]);
 });
 
-test('a batch with a replaced state file is sent at once, after the held batches', () => {
+test('a batch with a replaced state file is sent at once, after the earlier batches', () => {
   const { sent, outbox } = open();
   const replaced = { ...batch(5, [{ type: 'reset', version: version(5) }]), stateFile: 'state-2.db' };
   outbox.postBatch(batch(1));
@@ -111,57 +90,4 @@ test('a batch with a replaced state file is sent at once, after the held batches
     { type: 'applied', batch: batch(1) },
     { type: 'applied', batch: replaced },
   ]);
-});
-
-test('the number of held changes is limited', () => {
-  const { sent, outbox } = open();
-  for (let at = 1; at <= 5000; at++) outbox.postBatch(batch(at));
-  expect(sent.length).toBeGreaterThan(0);
-  expect(sent.length).toBeLessThan(10);
-  outbox.flush();
-  const changes = sent.flatMap((message) => ('batch' in message ? (message.batch?.changes ?? []) : []));
-  expect(changes).toEqual(Array.from({ length: 5000 }, (_, i) => change(i + 1)));
-});
-
-describe('changes', () => {
-  let changes: boolean[];
-  let waiting: number;
-  let demand: ChangeDemand;
-
-  beforeEach(() => {
-    vi.useFakeTimers();
-    changes = [];
-    waiting = 0;
-    demand = new ChangeDemand({ waiting: () => waiting, onChange: (isWatched) => changes.push(isWatched) });
-  });
-
-  afterEach(() => {
-    demand.stop();
-    expect(vi.getTimerCount()).toBe(0);
-    vi.useRealTimers();
-  });
-
-  test('are needed from the first request until there was none for a while', () => {
-    demand.noteRequest();
-    demand.noteRequest();
-    expect(changes).toEqual([true]);
-    vi.advanceTimersByTime(QUIET_MS);
-    demand.noteRequest();
-    vi.advanceTimersByTime(QUIET_MS);
-    expect(changes).toEqual([true]);
-    vi.advanceTimersByTime(QUIET_MS);
-    expect(changes).toEqual([true, false]);
-    demand.noteRequest();
-    expect(changes).toEqual([true, false, true]);
-  });
-
-  test('are needed as long as a client waits', () => {
-    demand.noteRequest();
-    waiting = 1;
-    vi.advanceTimersByTime(10 * QUIET_MS);
-    expect(changes).toEqual([true]);
-    waiting = 0;
-    vi.advanceTimersByTime(QUIET_MS);
-    expect(changes).toEqual([true, false]);
-  });
 });
