@@ -54,6 +54,7 @@ import { Tree } from './tables/tree.ts';
 import { RegistryUndo } from './undo/registry-undo.ts';
 import { Undo } from './undo/undo.ts';
 import { type UndoAreas, UndoConflicts } from './undo/undo-conflicts.ts';
+import { UndoSize } from './undo/undo-size.ts';
 import { renewVersion, skipVersions } from './version-jumps.ts';
 
 /** Limits for old values and requests. All nodes must have the same limits, or their rows would differ. */
@@ -123,6 +124,7 @@ export class CommandApplier {
       records: this.#records,
       conditions: this.#preconditions,
       leases: this.#leases,
+      undos: new UndoSize(db, large),
       maxRows: large.rows,
     });
   }

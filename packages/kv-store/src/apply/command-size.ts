@@ -9,6 +9,7 @@ import { byTable } from './operations-by-table.ts';
 import type { Preconditions } from './preconditions.ts';
 import type { Position } from './tables/position.ts';
 import type { Tree } from './tables/tree.ts';
+import type { UndoSize } from './undo/undo-size.ts';
 
 /** The estimated number of rows for one host, including index rows. A single mapping key can create a host. */
 const ROWS_PER_HOST = 5;
@@ -21,6 +22,7 @@ interface Parts {
   readonly records: RecordEdits;
   readonly conditions: Preconditions;
   readonly leases: LeaseEdits;
+  readonly undos: UndoSize;
   /** A command that reads or writes more rows than this is large. */
   readonly maxRows: number;
 }
@@ -37,8 +39,8 @@ export class CommandSize {
   }
 
   /**
-   * The work of a command, as a number of rows. It is Infinity for a large command. An undo and an erase are always
-   * treated as large, because their work depends on the history.
+   * The work of a command, as a number of rows. It is Infinity for a large command. An erase is always treated as
+   * large, because its work depends on the history.
    */
   rowsOf(command: Command, before: Position): number {
     const { clients, maxRows } = this.#parts;
@@ -49,12 +51,13 @@ export class CommandSize {
 
   #rowsOfWrite({ operations, preconditions }: WriteCommand, before: Position): number {
     const { trees, clients, conditions, maxRows } = this.#parts;
-    if (isUndo(operations) || operations[0]?.type === 'erase') return Infinity;
+    if (operations[0]?.type === 'erase') return Infinity;
     const scansMappings = preconditions.some(
       ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
     );
     if (scansMappings && clients.exceed(maxRows)) return Infinity;
     const checked = preconditions.length + conditions.workOf(preconditions, before, maxRows);
+    if (isUndo(operations)) return Math.ceil(checked) + this.#parts.undos.rowsOf(operations[0].version);
     const rows = operations.reduce((sum, one) => sum + this.#rowsOf(one), Math.ceil(checked));
     if (rows > maxRows || !clearsAny(operations)) return rows;
     const { data, mapping } = byTable(operations);

@@ -5,6 +5,7 @@ import { type ContentCommand, type WriteCommand, writeOf } from '../../src/comma
 import { encodeCommand, isSlowToDecode } from '../../src/commands/command-codec.ts';
 import type { Leaf } from '../../src/commands/state-content.ts';
 import { withTag } from '../../src/commands/tag.ts';
+import { version } from '../../src/commands/version.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { applyCommands, commandEntry, temporaryDirectory } from '../support/fixtures.ts';
 
@@ -48,6 +49,39 @@ test('the work of a write includes the history that its conditions search', () =
   };
   // The row of a value has its version, so only a branch needs the history.
   expect([rowsIf('/a/0'), rowsIf('/a')]).toEqual([2, Infinity]);
+});
+
+const undo = (undone: number): WriteCommand => ({
+  ...writeOf([]),
+  operations: [{ type: 'undo', version: version(undone), overwrites: false, exposes: false }],
+});
+
+test('an undo is as much work as what it restores and what its checks read', () => {
+  const state = open();
+  const apply = (command: WriteCommand): number => {
+    applyCommands(state, { ...command, undoBytes: 1_000_000 });
+    return state.version;
+  };
+  const rowsOfUndo = (undone: number) => state.rowsOf(encodeCommand(undo(undone)));
+  const mapHosts = (value: string) => {
+    const leaves = Array.from({ length: 500 }, (_, i): Leaf => [`/10.0.${i >> 8}.${i & 255}/key`, value]);
+    apply(write({ type: 'merge', tree: 'mapping', leaves }));
+  };
+  mapHosts('/old');
+  expect(rowsOfUndo(apply(merge('/large', 500)))).toBe(Infinity);
+  const leaves: Leaf[] = [
+    ['/a', 'x'],
+    ['/z', 'x'],
+  ];
+  expect(rowsOfUndo(apply(write({ type: 'merge', tree: 'data', leaves }))), 'it reads all between').toBe(
+    Infinity,
+  );
+  expect(rowsOfUndo(apply(remove('/large')))).toBe(Infinity);
+  expect(rowsOfUndo(apply(remove('/a')))).toBeLessThan(20);
+  const small = apply(merge('/small', 1));
+  expect(rowsOfUndo(small)).toBeLessThan(20);
+  mapHosts('/new');
+  expect(rowsOfUndo(small), 'it reads all mappings').toBe(Infinity);
 });
 
 test('the work of a write includes the rows of a branch for which the history has no answer', () => {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { STATE_LIMITS } from '../../src/apply/command-applier.ts';
+import { UndoSize } from '../../src/apply/undo/undo-size.ts';
 import { type Operations, writeOf } from '../../src/commands/command.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
@@ -36,7 +37,9 @@ test('previews leave no trace, also in what later entries trim', async () => {
   expect(one).toEqual(other);
 });
 
-test('an entry waits for the preview of an undo, which has the state before it', async () => {
+test('an entry waits for the preview of a large undo, which has the state before it', async () => {
+  const size = vi.spyOn(UndoSize.prototype, 'rowsOf').mockReturnValue(Infinity);
+  onTestFinished(() => size.mockRestore());
   const { state, reader } = open();
   const previewing = state.preview(
     write([{ type: 'undo', version: state.version, overwrites: false, exposes: false }]),

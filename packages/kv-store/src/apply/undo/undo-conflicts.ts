@@ -2,15 +2,7 @@ import type Database from 'better-sqlite3';
 import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
 import { ALLOW } from '../../commands/host-model.ts';
-import {
-  canonicalPath,
-  isAtOrBelow,
-  joinPath,
-  parentOf,
-  ROOT,
-  rangeBelow,
-  segmentsOf,
-} from '../../commands/path.ts';
+import { canonicalPath, joinPath, parentOf, ROOT, rangeBelow, segmentsOf } from '../../commands/path.ts';
 import { type Grant, type HostConflict, targetsOf } from '../../commands/registry.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
@@ -20,6 +12,7 @@ import type { Position } from '../tables/position.ts';
 import { decodeRules } from '../tables/rule-table.ts';
 import { HostExposure } from './host-exposure.ts';
 import type { RegistryUndo } from './registry-undo.ts';
+import { commonAncestor, HAS_NEW_ACCESS } from './undo-size.ts';
 
 /**
  * The result if nothing forbids an undo. Has, for each tree, the deepest path above all changes of the version, or
@@ -57,7 +50,23 @@ export class UndoConflicts {
     before: Pick<Position, 'versionFloor' | 'featureLevel'>,
     write: Pick<WriteCommand, 'isByAdmin'>,
   ): HostConflict | Obstacle | UndoAreas {
-    return withPlainTable(this.#db, 'kept', () => this.#check(undo, before, write));
+    const { version } = undo;
+    const others = asideTables(this.#db, version).map(
+      ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
+    );
+    // A change of the schema would make SQLite compile all statements again.
+    if (others.length === 0) return this.#check(undo, before, write);
+    return withPlainTable(this.#db, 'kept', () => {
+      // The view shadows the table of the same name, so that all statements include the aside tables, which have the
+      // rows of a very large deletion.
+      this.#db.exec(`CREATE TEMP VIEW kept AS
+        SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
+      try {
+        return this.#check(undo, before, write);
+      } finally {
+        this.#db.exec('DROP VIEW temp.kept');
+      }
+    });
   }
 
   #check(
@@ -66,29 +75,13 @@ export class UndoConflicts {
     write: Pick<WriteCommand, 'isByAdmin'>,
   ): HostConflict | Obstacle | UndoAreas {
     const { version, overwrites, exposes } = undo;
-    const others = asideTables(this.#db, version).map(
-      ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
-    );
-    // The view shadows the table of the same name, so that all statements include the aside tables, which have the rows
-    // of a very large deletion.
-    this.#db.exec(`CREATE TEMP VIEW kept AS
-      SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
-    try {
-      const refusal = this.#registry.check(undo, write, featureLevel);
-      if (refusal !== null) return refusal;
-      const undone = { version, floor: versionFloor };
-      const changed = overwrites ? null : this.#findLaterChange(undone);
-      if (changed !== null) return { type: 'overwrites', ...changed };
-      const host = exposes ? null : this.#findExposed(version, featureLevel);
-      if (host !== null) return { type: 'exposes', host };
-      return {
-        type: 'clear',
-        data: this.#areaOf(version, 'data'),
-        mapping: this.#areaOf(version, 'mapping'),
-      };
-    } finally {
-      this.#db.exec('DROP VIEW temp.kept');
-    }
+    const refusal = this.#registry.check(undo, write, featureLevel);
+    if (refusal !== null) return refusal;
+    const changed = overwrites ? null : this.#findLaterChange({ version, floor: versionFloor });
+    if (changed !== null) return { type: 'overwrites', ...changed };
+    const host = exposes ? null : this.#findExposed(version, featureLevel);
+    if (host !== null) return { type: 'exposes', host };
+    return { type: 'clear', data: this.#areaOf(version, 'data'), mapping: this.#areaOf(version, 'mapping') };
   }
 
   /** The deepest path that has all changes of the version in a tree at or below it; null if there are none. */
@@ -173,7 +166,7 @@ export class UndoConflicts {
 
   /** Finds a range, client or host that got access to the restored data after the version. */
   #findExposed(version: Version, featureLevel: number): string | null {
-    const { rulesSince, rulesOf, lostRulesSince, targets, rangesSince } = this.#statements;
+    const { rulesSince, rulesOf, lostRulesSince, targets, rangesSince, hasNewAccess } = this.#statements;
     const restores = (path: string) =>
       this.#statements.hasValue.get(version, 'data', path) !== undefined ||
       this.#restoresBelow(version, 'data', path);
@@ -184,15 +177,16 @@ export class UndoConflicts {
       rules?.some(allows) ?? mapping.some(([, target]) => shows(target));
     for (const [range, text] of rangesSince.iterate({ version }))
       if (grantShows(JSON.parse(text))) return range;
+    // A client without rules may read the targets of its mapping.
+    const clientsThatLostRules = new Set(lostRulesSince.all({ version }));
+    if (clientsThatLostRules.size === 0 && !hasNewAccess.get({ version })) return null;
     for (const [client, rules] of rulesSince.iterate(version)) {
       if (decodeRules(rules).some(allows)) return client;
     }
-    // A client without rules may read the targets of its mapping.
-    const clientsThatLostRules = new Set(lostRulesSince.all({ version }));
     for (const [path, target, setBy] of targets.iterate()) {
       const [client = ''] = segmentsOf(path);
-      const hasNewAccess = setBy > version || clientsThatLostRules.has(client);
-      if (hasNewAccess && rulesOf.get(client) === undefined && shows(target)) return client;
+      const isNew = setBy > version || clientsThatLostRules.has(client);
+      if (isNew && rulesOf.get(client) === undefined && shows(target)) return client;
     }
     return featureLevel >= NEXT_GRANTS_LEVEL ? this.#exposure.findReader(version, grantShows) : null;
   }
@@ -205,12 +199,6 @@ interface Undone {
 }
 
 type Row = [path: string, version: number];
-
-function commonAncestor(one: string, other: string): string {
-  let path = one;
-  while (!isAtOrBelow(other, path)) path = parentOf(path) ?? ROOT;
-  return path;
-}
 
 /** The part of a rule's path before the first wildcard. */
 function fixedPart(path: string): string {
@@ -256,6 +244,7 @@ function prepareStatements(db: Database.Database) {
            WHERE undo.version > :version)) ORDER BY name`,
       )
       .raw(),
+    hasNewAccess: db.prepare<{ version: number }, 0 | 1>(HAS_NEW_ACCESS).pluck(),
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
     // Clients that may have lost their rules later. The history is searched too, because `kept` has no rows for
     // versions that were written at the first feature level or while the state was at its quota.

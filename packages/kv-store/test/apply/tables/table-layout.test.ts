@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
+import { HAS_NEW_ACCESS } from '../../../src/apply/undo/undo-size.ts';
 import { type Command, type Operations, writeOf } from '../../../src/commands/command.ts';
 import { ROW_CHECKSUMS_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { Leaf } from '../../../src/commands/state-content.ts';
@@ -140,7 +141,9 @@ test('each statement finds its rows by the same key and in the same order in bot
   const scans = [...plans].filter(([, plan]) => /^SCAN (main\.)?(data|kept\w*|rules|settings)$/m.test(plan));
   // A condition on the view that no row of an aside table of the data can meet.
   const skipsAside = /(kind = '(mapping|rules)'|removed = 0).* -- view$/s;
-  expect(scans.map(([sql]) => sql).filter((sql) => !skipsAside.test(sql))).toEqual([
+  // These only estimate the work of an undo, or test whether a row exists.
+  const isUnordered = (sql: string) => sql === HAS_NEW_ACCESS || sql.includes('LIMIT CAST(');
+  expect(scans.map(([sql]) => sql).filter((sql) => !skipsAside.test(sql) && !isUnordered(sql))).toEqual([
     'UPDATE main.data SET version = ?',
     'UPDATE main.rules SET version = ?',
     // It runs before the view is created.

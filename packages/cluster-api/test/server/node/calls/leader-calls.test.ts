@@ -1,4 +1,4 @@
-import { type Command, encodeCommand, StateDatabase, version, writeOf } from '@metad/kv-store';
+import { type Command, encodeCommand, StateDatabase, writeOf } from '@metad/kv-store';
 import { decodeCommand, MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -551,12 +551,10 @@ describe('full disks', () => {
 });
 
 describe('the backlog of writes', () => {
-  /** An undo is always large. */
+  /** An erase is always large. */
   const large = (): Call => ({
     type: 'propose',
-    command: encodeCommand(
-      writeOf([{ type: 'undo', version: version(7), overwrites: false, exposes: false }]),
-    ),
+    command: encodeCommand(writeOf([{ type: 'erase', path: '/gone' }])),
   });
   const small = (): Call => ({
     type: 'propose',
