@@ -241,9 +241,9 @@ const LOAD: readonly Row[] = [
   ],
   ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
   [
-    'queries for readers and rollouts',
-    `${count('metad-api/features/delivery/scan/scans', 'MAX_AT_ONCE')} at once, each for ${time('metad-api/features/delivery/scan/scans', 'MAX_DURATION_MS')}`,
-    '503',
+    'scans of all hosts, as for readers and rollouts',
+    `${count('metad-api/features/delivery/scan/scans', 'MAX_AT_ONCE')} at once, and ${count('metad-api/features/delivery/scan/scans', 'MAX_QUEUED')} that wait; ${time('metad-api/features/delivery/scan/scans', 'MAX_DURATION_MS')} including the wait`,
+    '429 or 503',
   ],
   [
     'requests that wait for a rollout',

@@ -93,10 +93,12 @@ export {
   type SchemaOf,
   type ShapeOf,
 } from './core/routing/schemas.ts';
+export { scheduler } from './core/scheduler.ts';
 export { LACKS_ROWS, NOT_SERVING, servingOf } from './core/serving.ts';
 // Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';
+export { isSourcePath } from './core/view/cloud-init.ts';
 export { findRange } from './core/view/ranges.ts';
 export { readMetaData } from './features/boot-files/files/meta-data.ts';
 export { bootWarningsByFile } from './features/boot-files/warnings.ts';

@@ -166,7 +166,7 @@ async function measureBestRate(site: Site, { passes, scale }: Run): Promise<numb
   return median(rates.slice(1));
 }
 
-async function measureIdle(site: Site, { seconds }: Run): Promise<Latencies> {
+export async function measureIdle(site: Site, { seconds }: Run): Promise<Latencies> {
   await site.node.clock.untilIdle();
   const [, latencies] = await site.withBystander(() => sleep(1000 * seconds));
   return latencies;

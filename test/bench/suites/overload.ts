@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { ServerName } from '../app-cluster/servers.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { measureAgents, measureBurst, measureWakes, type Result, type Run } from '../overload/cases.ts';
+import { measureConnections, measureReaders, measureScans, measureUndos } from '../overload/crowds.ts';
 import type { Latency } from '../programs/bystander.ts';
 import { digits, printTable } from '../report.mjs';
 import { selected } from '../slow/cases.ts';
@@ -15,6 +16,10 @@ const CASES: Readonly<Record<string, (run: Run) => Promise<Result>>> = {
   'burst-10x': (run) => measureBurst(run, 10),
   'wakes-shared': (run) => measureWakes(run, { isShared: true }),
   'wakes-distinct': (run) => measureWakes(run, { isShared: false }),
+  'crowd-connections': measureConnections,
+  'crowd-readers': measureReaders,
+  'crowd-scans': measureScans,
+  'crowd-undos': measureUndos,
 };
 
 interface Options extends SuiteOptions {

@@ -72,26 +72,3 @@ export function* watched<T>(steps: Steps<T>, onLong: () => void): Steps<T> {
   yield;
   return yield* steps;
 }
-
-/** Resolves in the next turn of the event loop. */
-export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
-}
-
-/** Runs a few steps in each turn of the event loop. Short work needs no further turn. */
-export async function inTurns<T extends object>(steps: Steps<T>): Promise<T> {
-  for (;;) {
-    const result = finishWithin(steps, MAX_STEPS_AT_ONCE);
-    if (result !== null) return result;
-    await nextTurn();
-  }
-}
-
-/** Runs one step in each turn of the event loop, like a large response. */
-export async function stepwise<T>(steps: Steps<T>): Promise<T> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-    await nextTurn();
-  }
-}

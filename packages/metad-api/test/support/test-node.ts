@@ -6,11 +6,14 @@ import type { ApiRequest, BudgetAccountOf } from '../../src/core/http/api-reques
 import { REQUEST_ID_HEADER } from '../../src/core/http/headers.ts';
 import { urlOf } from '../../src/core/routing/node-listener.ts';
 import { apiRequestOf } from '../../src/core/routing/web-request-adapter.ts';
+import { scheduler } from '../../src/core/scheduler.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/core/settings.ts';
 import type { Clock } from '../../src/core/wait/deadlines.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
 import { InProcessReplica } from './in-process-replica.ts';
 import { GATEWAY_KEY, nicHeaders } from './test-gateway.ts';
+
+const REAL_CLOCK = scheduler.clock;
 
 /** A clock that advances only when a test says so. */
 export class ManualClock implements Clock {
@@ -65,11 +68,16 @@ export class TestNode {
       barrierSpacingMs: 0,
       ...more,
     });
-    onTestFinished(() => {
+    // The number of tasks in a turn must not depend on the speed of this machine.
+    scheduler.clock = this.clock;
+    onTestFinished(async () => {
       // Waits that end now must not read the state, because it is closed next.
       this.replica.caughtUp = false;
       this.apps.stop();
       this.replica.close();
+      // The test may have ended within a turn of the scheduler, which needs its clock.
+      await new Promise((resolve) => setImmediate(resolve));
+      scheduler.clock = REAL_CLOCK;
     });
   }
 

@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
-import { fingerprintOf, GATEWAY_PROTOCOL } from '@metad/metad-api/internal';
+import { fingerprintOf, GATEWAY_PROTOCOL, scheduler } from '@metad/metad-api/internal';
 import type { Certificate } from '../config/tls.ts';
-import { HandshakeQueue } from './handshake-queue.ts';
 
 /**
  * A gateway that offers only this ALPN protocol is too old. It still gets a handshake, so that it can be told why it is
@@ -43,7 +42,7 @@ export function isFromGateway(clientHello: Buffer): boolean {
 export class GatewayHandshakes {
   readonly #server: TlsServer;
   readonly #receiver: GatewayReceiver;
-  readonly #queue: HandshakeQueue;
+  readonly #timeoutMs: number;
   /**
    * The handshakes in progress, by the client's address and port. The TLS server doesn't say which plain socket it has
    * secured.
@@ -52,7 +51,7 @@ export class GatewayHandshakes {
 
   constructor(certificate: Certificate, receiver: GatewayReceiver, handshakeTimeout: number) {
     this.#receiver = receiver;
-    this.#queue = new HandshakeQueue((socket) => this.#server.emit('connection', socket), handshakeTimeout);
+    this.#timeoutMs = handshakeTimeout;
     this.#server = process.getBuiltinModule('node:tls').createServer({
       ...contextOptions(certificate),
       handshakeTimeout,
@@ -75,7 +74,7 @@ export class GatewayHandshakes {
       if (this.#pending.get(client) === socket) this.#pending.delete(client);
     });
     socket.allowHalfOpen = false;
-    this.#queue.add(socket);
+    queueHandshake(socket, this.#timeoutMs, () => this.#server.emit('connection', socket));
   }
 
   /** Replaces the certificate. Existing connections stay open, as they do on the metadata port. */
@@ -103,6 +102,19 @@ export class GatewayHandshakes {
 function contextOptions({ cert, key }: Certificate): SecureContextOptions {
   // An empty CA list avoids loading the system's CA certificates.
   return { minVersion: 'TLSv1.3', cert, key, ca: [] };
+}
+
+/**
+ * Calls `begin` when the scheduler has time for the handshake of a paused connection, which takes about a millisecond.
+ * The port's connection limit bounds the number of waiting handshakes.
+ */
+export function queueHandshake(socket: Socket, maxWaitMs: number, begin: (socket: Socket) => void): void {
+  const deadline = performance.now() + maxWaitMs;
+  socket.on('error', () => socket.destroy());
+  scheduler.add('handshakes', () => {
+    if (socket.destroyed || performance.now() > deadline) socket.destroy();
+    else begin(socket);
+  });
 }
 
 export function remoteEndpointOf({ remoteAddress, remotePort }: Socket): string {

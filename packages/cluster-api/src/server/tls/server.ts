@@ -14,9 +14,9 @@ import {
   GatewayHandshakes,
   type GatewayReceiver,
   isFromGateway,
+  queueHandshake,
   remoteEndpointOf,
 } from './gateway-handshakes.ts';
-import { HandshakeQueue } from './handshake-queue.ts';
 import { PresentedCertificates } from './presented-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
@@ -113,13 +113,14 @@ export class SecureConnections {
       socket.allowHalfOpen = false;
       this.#server.emit('connection', socket);
     };
-    const queue = new HandshakeQueue(startTls, handshakeTimeoutMs);
     http.on('connection', (socket: Socket) => {
       connections.add(socket);
       const isEnough = this.#gateways === null ? () => true : isPlainOrWholeRecord;
       whenStartArrives(socket, { timeoutMs: handshakeTimeoutMs, isEnough }, (start) => {
         if (start[0] === TLS_HANDSHAKE)
-          return this.#gateways && isFromGateway(start) ? this.#gateways.start(socket) : queue.add(socket);
+          return this.#gateways && isFromGateway(start)
+            ? this.#gateways.start(socket)
+            : queueHandshake(socket, handshakeTimeoutMs, startTls);
         if (!this.#admitted.add(socket, null)) connections.refuse(socket, TLS_REQUIRED);
         serve.call(http, socket);
         return socket.resume();

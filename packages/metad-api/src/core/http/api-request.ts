@@ -31,8 +31,10 @@ export interface ApiRequest {
   onGone(listener: () => void): () => void;
   /** Calls `listener` once, when the client has received the whole response or has disconnected. */
   onDone(listener: () => void): void;
-  /** Disconnects the client if it reads nothing of the response for this long. 0 removes the limit. */
-  limitPause?(ms: number): void;
+  /** Returns a number that changes whenever the client takes more of the response. */
+  sentMark?(): number;
+  /** Cuts off the response. */
+  disconnect?(): void;
 }
 
 /** The unread body of a request. */

@@ -78,17 +78,26 @@ export class Budget {
 
   /** Charges an amount to an account, or returns the reason why it is refused. The caller must call `giveBack` once. */
   take(account: BudgetAccount, amount = 1): Checked<Share> {
+    const problem = this.findProblem(this.shareOf(account), amount);
+    return problem === null ? ok(this.charge(account, amount)) : refuse(problem);
+  }
+
+  shareOf(account: BudgetAccount): Share {
+    const shares = account.rank === 'stranger' ? this.#unknownClients : this.#clients;
+    return shares.get(account.name) ?? { claimant: account, used: 0 };
+  }
+
+  /** Like `take`, for an amount that is in use already and can't be refused. */
+  charge(account: BudgetAccount, amount: number): Share {
     const isUnknown = account.rank === 'stranger';
-    const shares = isUnknown ? this.#unknownClients : this.#clients;
-    const share = shares.get(account.name) ?? { claimant: account, used: 0 };
-    const problem = this.findProblem(share, amount);
-    if (problem !== null) return refuse(problem);
-    if (share.used === 0) shares.set(account.name, share);
+    const share = this.shareOf(account);
+    if (share.used === 0 && amount > 0)
+      (isUnknown ? this.#unknownClients : this.#clients).set(account.name, share);
     share.used += amount;
     this.#used += amount;
     if (isUnknown) this.#usedByUnknownClients += amount;
     if (!share.claimant.sharesConnection) this.#usedWithConnections += amount;
-    return ok(share);
+    return share;
   }
 
   giveBack(share: Share, amount = 1): void {
@@ -98,7 +107,7 @@ export class Budget {
     this.#used -= amount;
     if (isUnknown) this.#usedByUnknownClients -= amount;
     if (!share.claimant.sharesConnection) this.#usedWithConnections -= amount;
-    if (share.used === 0) (isUnknown ? this.#unknownClients : this.#clients).delete(name);
+    if (share.used === 0 && amount > 0) (isUnknown ? this.#unknownClients : this.#clients).delete(name);
   }
 
   /** Returns the reason why this client can't take the amount, or null if it can. */

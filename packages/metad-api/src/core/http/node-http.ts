@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
+import { scheduler } from '../scheduler.ts';
 import { type Answer, type Body, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { BudgetAccount } from './budget.ts';
@@ -72,8 +73,12 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     else this.#outgoing.once('close', listener);
   }
 
-  limitPause(ms: number): void {
-    this.#outgoing.setTimeout(ms);
+  sentMark(): number {
+    return sentMarkOf(this.socket);
+  }
+
+  disconnect(): void {
+    this.socket.destroy();
   }
 
   answer(answer: Answer, requestId: string): void {
@@ -106,6 +111,13 @@ export function resetConnection(socket: Socket): void {
   else socket.resetAndDestroy();
 }
 
+/** Like the timeout of a socket, this reads the handle's queue: nothing public shows the progress within one write. */
+export function sentMarkOf(
+  socket: Socket & { readonly _handle?: { readonly writeQueueSize: number } },
+): number {
+  return socket.bytesWritten - socket.writableLength - (socket._handle?.writeQueueSize ?? 0);
+}
+
 /** Sends a body of `length` bytes, and ends the response. */
 export function sendBody(outgoing: Writable, body: Body | Buffer, length: number): void {
   // ASCII needs no encoding.
@@ -115,14 +127,14 @@ export function sendBody(outgoing: Writable, body: Body | Buffer, length: number
 }
 
 /** Pieces are written together up to this size, because each write is a system call. */
-const BYTES_PER_TURN = 384 * 1024;
+const BYTES_PER_BATCH = 384 * 1024;
 
-/** Returns the pieces that are written in each turn of the event loop. */
+/** Returns the pieces that are written in each task of the scheduler. */
 export function inBatches<T extends string | Buffer>(pieces: readonly T[]): T[][] {
   const batches: T[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const piece of pieces) {
-    if (bytes + piece.length > BYTES_PER_TURN) {
+    if (bytes + piece.length > BYTES_PER_BATCH) {
       batches.push([]);
       bytes = 0;
     }
@@ -132,7 +144,7 @@ export function inBatches<T extends string | Buffer>(pieces: readonly T[]): T[][
   return batches;
 }
 
-/** Sends the pieces as fast as the client reads, one batch per turn of the event loop, and ends the response. */
+/** Sends the pieces as fast as the client reads, one batch in each task, and ends the response. */
 export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void {
   const batches = inBatches(pieces).reverse();
   const send = (): void => {
@@ -142,10 +154,11 @@ export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void 
     // `end` also uncorks.
     if (batches.length === 0) return void outgoing.end();
     outgoing.uncork();
-    if (isWritable) setImmediate(send);
-    // A fast socket emits `drain` in the same turn of the event loop, so yield here too, to let other requests run.
-    else outgoing.once('drain', () => setImmediate(send));
+    // A fast socket emits `drain` in the same turn of the event loop, so other requests would not run in between.
+    if (isWritable) sendLater();
+    else outgoing.once('drain', sendLater);
   };
+  const sendLater = (): void => void scheduler.wait('sends').then(send);
   send();
 }
 

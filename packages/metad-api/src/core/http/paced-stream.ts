@@ -24,7 +24,7 @@ const links = new WeakMap<Http2Session, Link>();
  * queue the whole flow control window of every stream, and on a slow link all other responses would wait behind those
  * megabytes. Each guest gets an equal share, however many streams it has.
  */
-export function paced(stream: Http2Stream, guest: string): Writable {
+export function paced(stream: Http2Stream, guest: string, onProgress?: () => void): Writable {
   const { session } = stream;
   if (session === undefined) return stream;
   const link: Link = links.get(session) ?? { guests: new Map(), waiting: [] };
@@ -40,6 +40,7 @@ export function paced(stream: Http2Stream, guest: string): Writable {
     return streams;
   };
   const send = (rest: Buffer, done: () => void): void => {
+    onProgress?.();
     const streams = setSending(rest.length > 0 && !stream.destroyed);
     if (isSending) {
       const size = Math.max(Math.floor(ROUND_BYTES / guests.size / streams), MIN_SLICE_BYTES);

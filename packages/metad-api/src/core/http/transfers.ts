@@ -1,6 +1,6 @@
 import type { Answer } from './answer.ts';
 import type { ApiRequest } from './api-request.ts';
-import { Budget, type BudgetUse, type Share } from './budget.ts';
+import { Budget, type BudgetAccount, type BudgetUse, type Share } from './budget.ts';
 import type { Problem } from './problem.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -14,9 +14,12 @@ export const FREE_BYTES = 64 * 1024;
 export const MAX_SENT_BYTES = 256 * 1024 * 1024;
 
 /** A client that stops reading a large response for this long is disconnected, because the response occupies memory. */
-const MAX_PAUSE_MS = 60_000;
-/** The limit while more than half of that memory is in use. Otherwise stalled clients could lock out all others. */
-const SCARCE_PAUSE_MS = 3000;
+const MAX_PAUSE_SECONDS = 60;
+/**
+ * Only this much of a pause may fall into times when that memory is scarce: more than half is in use, or a response was
+ * refused. Otherwise stalled clients could lock out all others.
+ */
+const SCARCE_PAUSE_SECONDS = 3;
 
 /** The memory for the large writes that a thread has parsed, unless the node has little memory. */
 export const MAX_PARSED_BYTES = 48 * 1024 * 1024;
@@ -28,13 +31,23 @@ type Memory = ArrayBufferLike | Answer;
 
 /** Memory that is being sent. */
 interface Sending {
-  readonly share: Share;
   readonly bytes: number;
-  /** Number of clients that are receiving it. */
-  receivers: number;
+  /** The share of the oldest receiver. */
+  share: Share;
+  readonly receivers: Set<Transfer>;
 }
 
-type Receiver = Pick<ApiRequest, 'claimant' | 'onDone' | 'limitPause'>;
+type Receiver = Pick<ApiRequest, 'claimant' | 'onDone' | 'sentMark' | 'disconnect'>;
+
+/** A large response on its way to one client. */
+interface Transfer {
+  readonly request: Receiver;
+  readonly claimant: BudgetAccount;
+  mark: number | undefined;
+  /** The time since `mark` has changed, and the part of that time in which memory was scarce. */
+  idleSeconds: number;
+  scarceSeconds: number;
+}
 
 export interface TransfersInUse {
   readonly received: BudgetUse;
@@ -50,8 +63,10 @@ export class Transfers implements TransfersInUse {
   /** Bytes of responses that are being sent. */
   readonly sent: Budget;
   readonly #sending = new Map<Memory, Sending>();
-  /** The clients that may still pause for `MAX_PAUSE_MS`. */
-  readonly #unhurried = new Set<Receiver>();
+  readonly #transfers = new Set<Transfer>();
+  #ticker: NodeJS.Timeout | undefined;
+  /** Whether a response was refused in this second. */
+  #hasRefused = false;
 
   constructor(options: {
     readonly maxReceivedBytes: number;
@@ -76,59 +91,69 @@ export class Transfers implements TransfersInUse {
 
   /**
    * Reserves memory for a response until its client has received it. Returns a problem if there is none left, else
-   * null. A buffer that many responses share is in memory once. It is charged once, to the first client, until the last
-   * client has received it.
+   * null. A buffer that many responses share is in memory once, so it is charged to only one of its present receivers.
    */
   admit(answer: Answer, request: Receiver): Problem | null {
     if (answer.length <= FREE_BYTES) return null;
     const { body } = answer;
+    const { claimant } = request;
     const parts = new Set<Memory>(typeof body === 'string' ? [answer] : body.map(({ buffer }) => buffer));
-    const problem = this.#charge(
-      [...parts].filter((part) => !this.#sending.has(part)),
-      request,
-    );
-    if (problem === null) this.#begin(parts, request);
-    if (problem !== null || this.sent.used > this.sent.limit / 2) {
-      for (const receiver of this.#unhurried) receiver.limitPause?.(SCARCE_PAUSE_MS);
-      this.#unhurried.clear();
-    }
-    return problem;
-  }
-
-  #begin(parts: ReadonlySet<Memory>, request: Receiver): void {
-    for (const part of parts) this.#countReceivers(part, 1);
-    request.limitPause?.(MAX_PAUSE_MS);
-    this.#unhurried.add(request);
-    request.onDone(() => {
-      this.#unhurried.delete(request);
-      for (const part of parts) this.#countReceivers(part, -1);
-    });
-  }
-
-  #charge(parts: readonly Memory[], request: Pick<ApiRequest, 'claimant'>): Problem | null {
-    if (parts.length === 0) return null;
-    const sizes = parts.map((part) => ('byteLength' in part ? part.byteLength : part.length));
+    const added = [...parts].filter((part) => !this.#sending.has(part));
     // A response that is larger than the entire budget can be sent while no other large response is in progress.
     let left = Math.min(
-      sizes.reduce((sum, size) => sum + size),
+      added.reduce((sum, part) => sum + sizeOf(part), 0),
       this.sent.limit,
     );
-    const share = this.sent.take(request.claimant, left);
-    if (share.type === 'problem') return share.problem;
-    for (const [i, part] of parts.entries()) {
-      const bytes = Math.min(sizes[i] ?? 0, left);
+    const problem = this.sent.findProblem(this.sent.shareOf(claimant), left);
+    this.#hasRefused ||= problem !== null && this.#transfers.size > 0;
+    if (problem !== null) return problem;
+    for (const part of added) {
+      const bytes = Math.min(sizeOf(part), left);
       left -= bytes;
-      this.#sending.set(part, { share: share.value, bytes, receivers: 0 });
+      this.#sending.set(part, { bytes, share: this.sent.charge(claimant, bytes), receivers: new Set() });
     }
+    const transfer = { request, claimant, mark: request.sentMark?.(), idleSeconds: 0, scarceSeconds: 0 };
+    for (const part of parts) this.#sending.get(part)?.receivers.add(transfer);
+    this.#transfers.add(transfer);
+    this.#ticker ??= setInterval(() => this.#disconnectStalled(), 1000).unref();
+    request.onDone(() => {
+      this.#transfers.delete(transfer);
+      for (const part of parts) this.#release(part, transfer);
+    });
     return null;
   }
 
-  #countReceivers(part: Memory, change: number): void {
+  #release(part: Memory, transfer: Transfer): void {
     const sending = this.#sending.get(part);
     if (sending === undefined) return;
-    sending.receivers += change;
-    if (sending.receivers > 0) return;
-    this.#sending.delete(part);
-    if (sending.bytes > 0) this.sent.giveBack(sending.share, sending.bytes);
+    const { receivers, share, bytes } = sending;
+    receivers.delete(transfer);
+    const [oldest] = receivers;
+    if (oldest?.claimant.name === share.claimant.name) return;
+    this.sent.giveBack(share, bytes);
+    if (oldest === undefined) this.#sending.delete(part);
+    else sending.share = this.sent.charge(oldest.claimant, bytes);
   }
+
+  /** Runs once a second. Node's own timeouts can't tell how long memory was scarce, nor watch one HTTP/2 stream. */
+  #disconnectStalled(): void {
+    const isScarce = this.#hasRefused || this.sent.used > this.sent.limit / 2;
+    this.#hasRefused = false;
+    for (const transfer of this.#transfers) {
+      const mark = transfer.request.sentMark?.();
+      const hasStalled = mark === transfer.mark;
+      transfer.mark = mark;
+      transfer.idleSeconds = hasStalled ? transfer.idleSeconds + 1 : 0;
+      transfer.scarceSeconds = hasStalled ? transfer.scarceSeconds + Number(isScarce) : 0;
+      if (transfer.idleSeconds > MAX_PAUSE_SECONDS || transfer.scarceSeconds > SCARCE_PAUSE_SECONDS)
+        transfer.request.disconnect?.();
+    }
+    if (this.#transfers.size > 0) return;
+    clearInterval(this.#ticker);
+    this.#ticker = undefined;
+  }
+}
+
+function sizeOf(part: Memory): number {
+  return 'byteLength' in part ? part.byteLength : part.length;
 }

@@ -6,7 +6,7 @@ import { inBatches } from '../http/node-http.ts';
 import type { Problem } from '../http/problem.ts';
 import type { ClientCopy } from '../patch/client-copy.ts';
 import { isEmptyPatch, patchStreamEvent } from '../patch/patch-answer.ts';
-import { nextTurn } from '../steps.ts';
+import { scheduler } from '../scheduler.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../wait/deadlines.ts';
 import type { WaitEnd, Waiter, WaitQuery } from '../wait/waiter.ts';
@@ -217,14 +217,14 @@ export class EventStream implements Timed {
   }
 
   /**
-   * Writes the pieces as fast as the client reads them, one batch in each turn. If the stream is stopped in the meantime,
+   * Writes the pieces as fast as the client reads them, one batch in each task. If the stream is stopped in the meantime,
    * writes the rest without waiting for the client.
    */
   async #writeEvent(sink: EventSink, frame: StateEvent['frame']): Promise<void> {
     for (const batch of inBatches(frame)) {
       if (this.#isWithinEvent) {
         await this.#untilWritable();
-        await nextTurn();
+        await scheduler.wait('sends');
         if (this.#end === 'gone') return;
       }
       for (const piece of batch) this.#write(sink, piece);

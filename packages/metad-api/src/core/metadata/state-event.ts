@@ -1,7 +1,7 @@
 import { createCipheriv, randomBytes } from 'node:crypto';
 import type { Answer } from '../http/answer.ts';
 import { inBatches } from '../http/node-http.ts';
-import { nextTurn } from '../steps.ts';
+import { scheduler } from '../scheduler.ts';
 
 /** A server-sent event that shows a state. */
 export interface StateEvent {
@@ -53,7 +53,7 @@ async function makeEvent({ status, version, body }: Answer): Promise<StateEvent>
     frame = [text];
   } else {
     for (const [i, batch] of inBatches(data).entries()) {
-      if (i > 0) await nextTurn();
+      if (i > 0) await scheduler.wait('sends');
       for (const piece of batch) mac.setAAD(piece);
     }
     frame = [head, ...data, tail];

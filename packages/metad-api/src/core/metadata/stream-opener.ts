@@ -91,14 +91,13 @@ export class StreamOpener {
         read: () => this.#read(question, response),
         admit: (answer) => {
           let release = (): void => undefined;
-          const limitPause = (ms: number): void => request.limitPause?.(ms);
-          const onDone = (listener: () => void): void => {
-            release = () => {
-              listener();
-              limitPause(0);
-            };
-          };
-          return transfers.admit(answer, { claimant, onDone, limitPause }) === null ? release : null;
+          const problem = transfers.admit(answer, {
+            claimant,
+            onDone: (listener) => (release = listener),
+            sentMark: () => request.sentMark?.() ?? 0,
+            disconnect: () => request.disconnect?.(),
+          });
+          return problem === null ? release : null;
         },
         checkPermit: () => response.checkPermit(),
         findProblem: () => checkInTurn(checkLag(), () => caller && staleGuard.check(request, caller)),

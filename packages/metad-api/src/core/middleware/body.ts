@@ -4,7 +4,7 @@ import type { PortContext } from '../routing/context.ts';
 import type { JsonValue } from '../routing/json-body.ts';
 import { measureShape, type Shape, shapeLimits } from '../routing/json-shape.ts';
 import { parseInSteps } from '../routing/large-json.ts';
-import { inTurns } from '../steps.ts';
+import { inTurns } from '../scheduler.ts';
 
 const JSON_TYPE = 'application/json';
 const NO_BODY = Promise.resolve('');

@@ -36,7 +36,7 @@ export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHand
       apiRequestOf(c.req.raw, {
         target: targetOf(c.req.raw),
         whenAnswered: ended?.promise,
-        limitPause: (ms) => c.env?.outgoing?.setTimeout(ms),
+        socket: c.env?.outgoing?.socket,
       });
     setVariables(c, http, port, endpoints);
     try {

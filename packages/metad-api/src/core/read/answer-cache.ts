@@ -7,9 +7,9 @@ import { METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { nameBelow } from '../view/readable-leaves.ts';
 import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from '../wait/change-stamps.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
-import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type CachedPart, type Entry, Fragment, type NewPart, type Part } from './fragment.ts';
 
 /**
@@ -87,7 +87,7 @@ export function fragmentHash(key: string): number {
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */
 const OVERHEAD_BYTES = 200;
 
-type KnownChanges = Pick<ChangeFeed, 'publishedVersion' | 'covers' | 'someLeaf'>;
+type KnownChanges = Pick<ChangeFeed, 'publishedVersion' | 'latest' | 'covers' | 'someLeaf'>;
 
 /** With more changed children, one read of the whole branch is cheaper than a query for each. */
 const MAX_CHANGED_CHILDREN = 64;
@@ -110,10 +110,10 @@ export class AnswerCache {
   readonly #stamps: ChangeStamps;
   readonly #entries: SecondChanceCache<string | number, Fragment | CachedAnswer>;
 
-  constructor(feed: KnownChanges, stamps: ChangeStamps, maxBytes: number) {
+  constructor(feed: KnownChanges, maxBytes: number) {
     this.maxBytes = maxBytes;
     this.#feed = feed;
-    this.#stamps = stamps;
+    this.#stamps = feed.latest;
     this.#entries = new SecondChanceCache(maxBytes, (entry) => {
       if (!(entry instanceof Fragment)) return;
       // Cached responses may still refer to the evicted fragment.

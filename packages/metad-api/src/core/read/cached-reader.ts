@@ -18,7 +18,6 @@ import type { Clock } from '../wait/deadlines.ts';
 import { AnswerAssembler } from './answer-assembler.ts';
 import { AnswerCache, type CachedAnswer } from './answer-cache.ts';
 import type { MetadataQuery } from './answer-keys.ts';
-import { ChangeStamps } from './change-stamps.ts';
 import { Fragment } from './fragment.ts';
 import type { Patience } from './long-read.ts';
 import type { ReadScheduler, ScheduledRead } from './read-scheduler.ts';
@@ -33,7 +32,7 @@ const SKIPPED_AFTER_LARGE = 100;
 /** The number of cache entries that one `sweep` checks. It bounds the pause for requests. */
 const ENTRIES_PER_SWEEP = 5000;
 
-/** A guest's large read must begin within this time. That leaves the read most of the 8 s after which clients give up. */
+/** A guest's read must begin within this time. That leaves the read most of the 8 s after which clients give up. */
 const MAX_DELAY_MS = 3000;
 
 const MAX_READS = 4;
@@ -81,17 +80,13 @@ export class CachedReader {
     this.#clock = parts.clock;
     this.#entitlements = parts.entitlements;
     this.#scheduler = parts.scheduler;
-    const stamps = new ChangeStamps();
-    const newCache = (): AnswerCache => new AnswerCache(feed, stamps, settings.maxAnswerCacheBytes);
+    const newCache = (): AnswerCache => new AnswerCache(feed, settings.maxAnswerCacheBytes);
     this.#cache = newCache();
     this.#readBootFile = parts.entitlements.bootViews?.createFileReader();
     feed.listenFirst((changes) => {
-      for (const change of changes) {
-        stamps.follow(change);
-        if (change.type !== 'reset') continue;
-        this.#cache = newCache();
-        this.#readBootFile = parts.entitlements.bootViews?.createFileReader();
-      }
+      if (!changes.some(({ type }) => type === 'reset')) return;
+      this.#cache = newCache();
+      this.#readBootFile = parts.entitlements.bootViews?.createFileReader();
     });
   }
 
@@ -252,8 +247,10 @@ export class CachedReader {
  * Boot files are never refused. Nor are waiting clients while their own timeout lasts: they get a later version instead.
  */
 function patienceOf({ path, isEvent = false, waitsUntil }: MetadataQuery, now: number): Patience {
-  const until = isEvent || isSourcePath(path) ? Number.POSITIVE_INFINITY : (waitsUntil ?? now);
-  return { deadline: until + MAX_DELAY_MS, isWait: isEvent || waitsUntil !== undefined };
+  const isBoot = isSourcePath(path);
+  const until = isEvent || isBoot ? Number.POSITIVE_INFINITY : (waitsUntil ?? now);
+  const isWait = isEvent || waitsUntil !== undefined;
+  return { deadline: until + MAX_DELAY_MS, isWait, queue: isBoot ? 'boots' : 'requests' };
 }
 
 function noteAccess({ response, path }: MetadataQuery, entitlement: Entitlement): void {

@@ -1,5 +1,5 @@
 import type { Requester } from '../http/api-request.ts';
-import type { Budget, BudgetAccount, Share } from '../http/budget.ts';
+import type { Budget, Share } from '../http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, refuse } from '../http/problem.ts';
 
 type Admit = () => void;
@@ -9,21 +9,10 @@ export class FairQueue {
   readonly #budget: Budget;
   /** The waiting requests of each client. The client that was admitted longest ago is first. */
   readonly #byClient = new Map<string, Set<Admit>>();
-  #length = 0;
 
   /** `budget` limits the number of waiting requests. */
   constructor(budget: Budget) {
     this.#budget = budget;
-  }
-
-  get length(): number {
-    return this.#length;
-  }
-
-  /** Estimates how many requests would be admitted before a new request of this client. */
-  countAhead({ name }: BudgetAccount): number {
-    const rotations = (this.#byClient.get(name)?.size ?? 0) + 1;
-    return Math.min(this.#length, rotations * this.#byClient.size);
   }
 
   /** Resolves when the request is admitted. The caller must then call `next`, once another request can be admitted. */
@@ -39,7 +28,6 @@ export class FairQueue {
       };
       const { name } = share.claimant;
       this.#byClient.set(name, (this.#byClient.get(name) ?? new Set()).add(admit));
-      this.#length += 1;
       const stopWatchingClient = requester.onGone(() => {
         this.#remove(share, admit);
         resolve(refuse(CLIENT_GONE));
@@ -64,7 +52,6 @@ export class FairQueue {
     const requests = this.#byClient.get(name);
     if (requests?.delete(admit) !== true) return;
     if (requests.size === 0) this.#byClient.delete(name);
-    this.#length -= 1;
     this.#budget.giveBack(share);
   }
 }

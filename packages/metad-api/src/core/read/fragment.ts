@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import type { Answer, Body } from '../http/answer.ts';
 import type { Listing } from '../render/listing.ts';
 import type { Cached } from '../second-chance-cache.ts';
-import type { Slots } from './change-stamps.ts';
+import type { Slots } from '../wait/change-stamps.ts';
 
 /** Rendered content: a whole response without its version, or the text of one field of a document. */
 export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;

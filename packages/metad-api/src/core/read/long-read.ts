@@ -5,6 +5,7 @@ import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
+import type { QueueName } from '../scheduler.ts';
 import { MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import { METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
@@ -31,9 +32,11 @@ export interface Patience {
   readonly deadline: number;
   /** Whether the request is a long poll or a stream. */
   readonly isWait: boolean;
+  /** Where the request waits if the node has no time for it. */
+  readonly queue: QueueName;
 }
 
-export interface ReadRequest extends Patience {
+export interface ReadRequest extends Omit<Patience, 'queue'> {
   readonly requester: Requester;
   /** Creates the request's job, for a view of the newest state. */
   jobAt(view: StateView, version: Version, shared: SharedParts): Job;
@@ -80,15 +83,12 @@ interface Round {
 /** A round is canceled after this time. Its read transaction keeps the write-ahead log from being truncated. */
 const MAX_DURATION_MS = 60_000;
 
-/**
- * The maximum number of requests that get their response in one turn of the event loop. Each of them writes the first
- * pieces of the response to a socket.
- */
-const MAX_RELEASED_PER_TURN = 16;
+/** The maximum number of requests that get their response in one step. Each writes its first pieces to a socket. */
+const MAX_RELEASED_PER_STEP = 16;
 
 export const OVERLOADED: Problem = {
   reason: 'overloaded',
-  message: 'this node is busy with other large responses; try again later, or at another node',
+  message: 'this node is busy with other responses; try again later, or at another node',
 };
 
 const LATE = unavailable('building the response took too long; request less data, or try again later');
@@ -133,7 +133,7 @@ export class LongRead implements SharedParts, Requester {
     return this.#round?.jobs.values().next().value?.stepCount ?? 0;
   }
 
-  /** Calls `listener` when the last client has left. */
+  /** Calls `listener` when no request is left. */
   onGone(listener: () => void): () => void {
     this.#onGone = listener;
     return () => {
@@ -153,6 +153,7 @@ export class LongRead implements SharedParts, Requester {
           if (!request.group.delete(request)) return;
           stopWatchingClient();
           this.#requestCount -= 1;
+          if (this.#requestCount === 0) this.#onGone?.();
           if (outcome.type === 'failed') reject(outcome.error);
           else resolve(outcome);
         },
@@ -162,10 +163,7 @@ export class LongRead implements SharedParts, Requester {
       const round = this.#round;
       if (round?.version === newest && !round.isOutdated) this.#addJob(round, request);
       if (!request.group.has(request)) return;
-      stopWatchingClient = requester.onGone(() => {
-        request.settle(refuse(CLIENT_GONE));
-        if (this.#requestCount === 0) this.#onGone?.();
-      });
+      stopWatchingClient = requester.onGone(() => request.settle(refuse(CLIENT_GONE)));
     });
   }
 
@@ -185,6 +183,11 @@ export class LongRead implements SharedParts, Requester {
   /** Ends the requests that wait for the next round. */
   settleNext(outcome: Outcome): void {
     for (const request of this.#next) request.settle(outcome);
+  }
+
+  /** Refuses the requests that wait for the next round, and whose deadline has passed. */
+  refuseOverdue(now: number): void {
+    for (const request of this.#next) if (request.deadline < now) request.settle(refuse(OVERLOADED));
   }
 
   /** Returns false if the state can't be read. The requests have then failed. */
@@ -237,12 +240,12 @@ export class LongRead implements SharedParts, Requester {
       }
       if (job.outcome === null) break;
       for (const request of job.requests) {
-        if (released === MAX_RELEASED_PER_TURN) break;
+        if (released === MAX_RELEASED_PER_STEP) break;
         released += 1;
         request.settle(job.outcome);
       }
       if (job.requests.size === 0) round.jobs.delete(job.key);
-      if (released === MAX_RELEASED_PER_TURN) break;
+      if (released === MAX_RELEASED_PER_STEP) break;
     }
     const hasEnded = round.jobs.size === 0;
     if (hasEnded) {

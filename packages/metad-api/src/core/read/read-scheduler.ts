@@ -5,11 +5,12 @@ import type { Requester } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';
 import { tagHeaders } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
-import type { Refused } from '../http/problem.ts';
+import type { Problem, Refused } from '../http/problem.ts';
 import { buildBody } from '../render/body-builder.ts';
 import { errorAnswer } from '../render/error-answer.ts';
 import type { ReadResult } from '../render/read-result.ts';
 import { problemAnswer, renderResult } from '../render/render.ts';
+import { scheduler } from '../scheduler.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import { METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
@@ -44,12 +45,8 @@ export interface ScheduledRead {
 /** Creates the `ScheduledRead` for a view of the state. It is called again if the read restarts as a large response. */
 type Ask = (view: StateView, version: Version) => ScheduledRead;
 
-const UNLIMITED: Patience = { deadline: Number.POSITIVE_INFINITY, isWait: false };
+const UNLIMITED: Patience = { deadline: Number.POSITIVE_INFINITY, isWait: false, queue: 'requests' };
 
-/** The node is busy for the rest of a turn of the event loop in which reads have taken this long. */
-const MAX_TURN_MS = 20;
-/** Shorter reads are not worth a timer. */
-const MIN_COUNTED_MS = 1;
 /** In a burst, an attempt is abandoned early, because most attempts then fail. */
 const BURST_LIMITS: ReadLimits = { ...METADATA_LIMITS, yieldsAfter: 128 };
 
@@ -63,8 +60,6 @@ export class ReadScheduler {
   readonly #feed: ChangeFeed;
   readonly #clock: Clock;
   readonly #longReads: LongReads;
-  /** The time that reads have taken in this turn of the event loop. */
-  #spentMs = 0;
 
   constructor(parts: ReadParts) {
     this.#clock = parts.clock;
@@ -78,68 +73,49 @@ export class ReadScheduler {
   }
 
   /**
-   * Returns the response synchronously unless it is large, or large responses are queued. `form` is the format for
-   * errors. A guest's request has `patience`; any other request waits as long as it takes.
+   * Returns the response synchronously if it is small and the node has time. `form` is the format for errors. A guest's
+   * request has `patience`; any other request waits as long as it takes.
    */
   run(ask: Ask, form: Form, requester: Requester, patience?: Patience): Answer | Promise<Answer> {
-    // On an overloaded node, a read that can be refused lets other requests go first.
-    if (this.#longReads.hasBacklog && Number.isFinite(patience?.deadline))
-      return this.#longReads.turns.wait().then(() => this.#run(ask, form, requester, patience));
-    return this.#run(ask, form, requester, patience);
-  }
-
-  #run(ask: Ask, form: Form, requester: Requester, patience?: Patience): Answer | Promise<Answer> {
-    const first = this.#attempt(ask);
-    if (!(first instanceof Attempt)) return first;
-    const jobAt: ReadRequest['jobAt'] = (view, version, shared) => {
-      const question = ask(view, version);
-      return { key: question.key, steps: longAnswer(question, shared) };
+    const { queue, deadline, isWait } = patience ?? UNLIMITED;
+    // With the current version, a guest that has no data yet would begin to wait for changes after it.
+    const refusal = (problem: Problem): Answer =>
+      patience ? errorAnswer(problem, null) : problemAnswer(problem, form, this.#feed.version);
+    const read = (): Answer | Promise<Answer> => {
+      const first = this.#attempt(ask, this.#longReads.hasBacklog ? 1 : MAX_STEPS_AT_ONCE);
+      if (!(first instanceof Attempt)) return first;
+      return this.#longReads
+        .join(first.keys, { deadline, isWait, requester, jobAt: jobOf(ask) })
+        .then((outcome) => (outcome.type === 'ok' ? outcome.value : refusal(outcome.problem)));
     };
-    return this.#longReads
-      .join(first.keys, { ...(patience ?? UNLIMITED), requester, jobAt })
-      .then((outcome) => {
-        if (outcome.type === 'ok') return outcome.value;
-        // With the current version, a guest that has no data yet would begin to wait for changes after it.
-        return patience
-          ? errorAnswer(outcome.problem, null)
-          : problemAnswer(outcome.problem, form, this.#feed.version);
-      });
+    // While large reads are queued, most attempts fail. They must not keep the node from accepting connections.
+    const isDoubtful = this.#longReads.hasBacklog && Number.isFinite(deadline);
+    if (!isDoubtful && scheduler.hasTimeFor(queue)) return read();
+    return scheduler
+      .wait(isDoubtful ? 'attempts' : queue)
+      .then(() => (this.#clock.now() > deadline ? refusal(this.#longReads.refusal()) : read()));
   }
 
   /**
    * Reads a small response without sending it, so that `ScheduledRead.keep` can cache it. Returns false for a large
-   * response, and if the node is busy.
+   * response, and while large reads are queued.
    */
   tryAtOnce(ask: Ask): boolean {
-    return !this.#isBusy && !(this.#attempt(ask) instanceof Attempt);
+    const maxSteps = scheduler.hasTimeFor('requests') ? MAX_STEPS_AT_ONCE : 1;
+    return !this.#longReads.hasBacklog && !(this.#attempt(ask, maxSteps) instanceof Attempt);
   }
 
-  /** A busy node gives a read only one step at once. */
-  get #isBusy(): boolean {
-    return this.#spentMs >= MAX_TURN_MS || this.#longReads.hasBacklog;
-  }
-
-  #attempt(ask: Ask): Answer | Attempt {
-    const startedAt = this.#clock.now();
-    const result = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
-    const ms = this.#clock.now() - startedAt;
-    if (ms < MIN_COUNTED_MS) return result;
-    if (this.#spentMs === 0)
-      setImmediate(() => {
-        this.#spentMs = 0;
-      });
-    this.#spentMs += ms;
-    return result;
+  #attempt(ask: Ask, maxSteps: number): Answer | Attempt {
+    return this.#feed.read((view, version) => this.#answerAtOnce(ask(view, version), maxSteps));
   }
 
   /** Returns a small response, or the attempt that was abandoned. */
-  #answerAtOnce(view: StateView, version: Version, ask: Ask): Answer | Attempt {
-    const question = ask(view, version);
+  #answerAtOnce(question: ScheduledRead, maxSteps: number): Answer | Attempt {
     if (question.known !== undefined) return question.known;
     const attempt = new Attempt(this.#longReads, question.key);
     const result = this.#longReads.isLong(question.key)
       ? null
-      : finishWithin(question.read(attempt), this.#isBusy ? 1 : MAX_STEPS_AT_ONCE);
+      : finishWithin(question.read(attempt), maxSteps);
     if (result === null) return question.unchanged?.() ?? attempt;
     if (result.type === 'made' || result.type === 'problem')
       return kept(finishedAnswerOf(result, question), question);
@@ -150,7 +126,7 @@ export class ReadScheduler {
   }
 }
 
-/** The attempt to build a response within one turn of the event loop. */
+/** The attempt to build a response without a pause. */
 class Attempt implements SharedParts {
   /** The key of the response, followed by the key of the large part that the attempt could not finish. */
   readonly keys: string[];
@@ -160,7 +136,7 @@ class Attempt implements SharedParts {
   constructor(longReads: LongReads, key: string) {
     this.#longReads = longReads;
     this.keys = [key];
-    this.limits = longReads.turns.hasWaitingRequests ? BURST_LIMITS : METADATA_LIMITS;
+    this.limits = scheduler.hasTasks('attempts') ? BURST_LIMITS : METADATA_LIMITS;
   }
 
   *once<T>(key: string, steps: Steps<T>): Steps<T> {
@@ -173,6 +149,13 @@ class Attempt implements SharedParts {
     this.keys.length = 1;
     return result;
   }
+}
+
+function jobOf(ask: Ask): ReadRequest['jobAt'] {
+  return (view, version, shared) => {
+    const question = ask(view, version);
+    return { key: question.key, steps: longAnswer(question, shared) };
+  };
 }
 
 function* longAnswer(question: ScheduledRead, shared: SharedParts): Steps<Answer> {

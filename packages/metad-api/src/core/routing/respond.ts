@@ -3,7 +3,7 @@ import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts'
 import { REQUEST_ID_HEADER, STALE_HEADER } from '../http/headers.ts';
 import { isShedWrite, type Problem, STATUS_OF } from '../http/problem.ts';
 import { warningHeaders } from '../http/warning-list.ts';
-import { nextTurn } from '../steps.ts';
+import { scheduler } from '../scheduler.ts';
 import type { PortContext, Result } from './context.ts';
 import { LightResponse } from './light-response.ts';
 import { findStaleRefusal, isStaleRead } from './local-reads.ts';
@@ -57,11 +57,11 @@ function render(c: PortContext, problem: Problem): Answer {
     .problems.render(problem, { basePath: c.get('endpoint').basePath, form: c.get('form') });
 }
 
-/** Yields one piece in each turn of the event loop, so that a fast client doesn't delay the others. */
+/** Yields one piece in each task of the scheduler, so that a fast client doesn't delay the others. */
 async function* inPieces(pieces: readonly Buffer[]): AsyncGenerator<Buffer> {
   for (const piece of pieces) {
     yield piece;
-    await nextTurn();
+    await scheduler.wait('sends');
   }
 }
 
@@ -87,7 +87,7 @@ function streamOf(c: PortContext, { stream }: StreamedAnswer): ReadableStream<Ui
     cancel,
     async pull(controller) {
       // A client that reads fast would otherwise keep the thread from its timers and sockets until the stream ends.
-      await nextTurn();
+      await scheduler.wait('sends');
       const [next] = await Promise.allSettled([reader.read()]);
       if (next.status === 'fulfilled' && findWithdrawal() === null)
         return next.value.done ? controller.close() : controller.enqueue(next.value.value);

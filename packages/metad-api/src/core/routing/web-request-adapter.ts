@@ -1,9 +1,11 @@
+import type { Socket } from 'node:net';
 import {
   type ApiRequest,
   accountOfPeer,
   type BodySource,
   type BudgetAccountOf,
 } from '../http/api-request.ts';
+import { sentMarkOf } from '../http/node-http.ts';
 
 /**
  * Adapts a Web Request to an `ApiRequest`, for requests that don't come from a `node:http` server, such as those of
@@ -16,8 +18,10 @@ export function apiRequestOf(
     peerAddress,
     accountOf = accountOfPeer,
     whenAnswered,
-    limitPause = () => undefined,
-  }: Pick<ApiRequest, 'target' | 'limitPause'> & {
+    socket,
+  }: Pick<ApiRequest, 'target'> & {
+    /** The connection, if its client is to be disconnected when it stops reading. */
+    readonly socket?: Socket | null | undefined;
     readonly peerAddress?: string;
     /** Finds the budget account (`claimant`) that the request is charged to. Default: that of its address. */
     readonly accountOf?: BudgetAccountOf;
@@ -43,7 +47,8 @@ export function apiRequestOf(
       return () => signal.removeEventListener('abort', listener);
     },
     onDone: (listener) => void whenAnswered?.then(listener, listener),
-    limitPause,
+    sentMark: () => (socket ? sentMarkOf(socket) : 0),
+    disconnect: () => socket?.destroy(),
   };
 }
 

@@ -1,7 +1,8 @@
 import type { AppliedBatch, Change, Version } from '@metad/kv-store';
 import { MIN_SKIP, type SkippedVersions, type StateView } from '@metad/kv-store/internal';
 import type { Replica } from '../replica.ts';
-import { ChangeWindow, type LatestChanges, type NamedChange, type WindowLimits } from './change-window.ts';
+import type { ChangeStamps } from './change-stamps.ts';
+import { ChangeWindow, type NamedChange, type WindowLimits } from './change-window.ts';
 import { type LeafVisitor, someLeafAt } from './changed-leaves.ts';
 
 /**
@@ -117,8 +118,8 @@ export class ChangeFeed {
     return this.#window.countAfter(since);
   }
 
-  /** The newest change of each path and client. Only valid for queries about a version for which `covers` is true. */
-  get latest(): LatestChanges {
+  /** The newest published change of each path, client and network. */
+  get latest(): ChangeStamps {
     return this.#window.latest;
   }
 

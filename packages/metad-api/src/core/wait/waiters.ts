@@ -1,5 +1,6 @@
 import { type Change, type Version, version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
+import { scheduler } from '../scheduler.ts';
 import { QUERY_COST } from '../steps.ts';
 import {
   type Entitlement,
@@ -78,7 +79,7 @@ export class Waiters {
   /** The waiters in state `delayed`. */
   readonly #delayed = new Set<Waiter>();
   readonly #deadlines: Deadlines<Waiter>;
-  readonly #notifications: Notifications;
+  readonly #notifications = new Notifications();
   /** The waiters in state `waiting` were checked against all changes up to this version. */
   #checkedVersion = 0;
   #isStopped = false;
@@ -94,7 +95,6 @@ export class Waiters {
     this.#entitlements = options.entitlements;
     this.#clock = options.clock;
     this.#index = new WaiterIndex(options.clock);
-    this.#notifications = new Notifications(options.clock);
     this.#random = options.random;
     this.#deadlines = new Deadlines(options.clock, (waiter) => {
       this.end(waiter, waiter.state === 'delayed' ? 'changed' : 'timedOut');
@@ -286,8 +286,8 @@ export class Waiters {
   }
 
   /**
-   * Compares what undecided clients saw under their old entitlements with what they see now. It takes about one step in
-   * each turn, because one write may change the rules of all clients. No change is missed in the meantime: the
+   * Compares what undecided clients saw under their old entitlements with what they see now. It takes about one step at
+   * a time, because one write may change the rules of all clients. No change is missed in the meantime: the
    * comparison looks up all changes since the one that made the waiter undecided, including other changes of that
    * version.
    */
@@ -327,7 +327,7 @@ export class Waiters {
       }
     });
     this.#isDeciding = this.#undecided.size > 0;
-    if (this.#isDeciding) setImmediate(() => this.#decide());
+    if (this.#isDeciding) scheduler.add('steps', () => this.#decide());
   }
 
   #giveUpIfLate(): void {

@@ -4,7 +4,7 @@ import { Budget, type BudgetAccount } from '../../core/http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, refuse, unavailable } from '../../core/http/problem.ts';
 import { STALE } from '../../core/http/stale.ts';
 import type { Freshness } from '../../core/read/freshness.ts';
-import { nextTurn } from '../../core/steps.ts';
+import { scheduler } from '../../core/scheduler.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../../core/wait/deadlines.ts';
 import { entriesAfter, type HistoryScope, isRepair } from './changes.ts';
@@ -38,7 +38,6 @@ export class HistoryWaits {
   readonly #freshness: Freshness;
   readonly #waits = new Set<Wait>();
   readonly #deadlines: Deadlines<Wait>;
-  #lastTurn = Promise.resolve();
 
   constructor({ feed, freshness, clock }: { feed: ChangeFeed; freshness: Freshness; clock: Clock }) {
     this.#feed = feed;
@@ -73,19 +72,14 @@ export class HistoryWaits {
     stopWatching();
     signal.removeEventListener('abort', abort);
     this.budget.giveBack(share.value);
-    await this.#takeTurn();
+    // One write may end all waits.
+    await scheduler.wait('wakes');
     return this.#feed.isLive ? outcome : refuse(STOPPING);
   }
 
   /** Call it after the feed has stopped. */
   stop(): void {
     for (const wait of this.#waits) this.#end(wait);
-  }
-
-  /** One write may end all waits. Their requests go on in separate turns, so that guests are served in between. */
-  #takeTurn(): Promise<void> {
-    this.#lastTurn = this.#lastTurn.then(nextTurn);
-    return this.#lastTurn;
   }
 
   /** Ends the waits that the new versions concern. Returns false if that is unknown, or too much work for one turn. */

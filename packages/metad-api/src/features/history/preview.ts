@@ -13,7 +13,8 @@ import { type Document, documentOf, record } from '../../core/render/document.ts
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import type { Result } from '../../core/routing/context.ts';
 import { queryOf, response, type ShapeOf, SWITCH } from '../../core/routing/schemas.ts';
-import { inTurns, StepMeter, type Steps } from '../../core/steps.ts';
+import { inTurns } from '../../core/scheduler.ts';
+import { StepMeter, type Steps } from '../../core/steps.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import type { ReachReport } from '../delivery/reach/reach.ts';
 import { findReachIfAsked } from '../delivery/reach/reach.ts';

@@ -31,7 +31,8 @@ import {
   SWITCH,
   wholeNumber,
 } from '../../core/routing/schemas.ts';
-import { nextTurn, type Steps } from '../../core/steps.ts';
+import { nextTurn } from '../../core/scheduler.ts';
+import type { Steps } from '../../core/steps.ts';
 import { previewOf } from '../history/preview.ts';
 import { MAX_NETWORKS, networkShape, readNetwork, tokensDropped } from '../networks/networks.ts';
 import { keyCommands } from '../sessions/policy.ts';

@@ -1,5 +1,5 @@
 import type { PeerQueryOutcome, Replica } from '../../core/replica.ts';
-import { nextTurn } from '../../core/steps.ts';
+import { nextTurn } from '../../core/scheduler.ts';
 import { type PeerQuery, writeQuery } from './peer-query.ts';
 
 /** The way to all members of the cluster, including this node. */

@@ -35,7 +35,8 @@ import { checkDocument, findOtherName } from '../../core/routing/invalid.ts';
 import type { JsonValue } from '../../core/routing/json-body.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../core/routing/schemas.ts';
-import { inTurns, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import { inTurns } from '../../core/scheduler.ts';
+import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 
 /**
  * The maximum length of a range's grant (its mapping and rules) as JSON. The grant is stored as one record, and is

@@ -2,6 +2,7 @@ import type { Change } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { Groups } from '../../core/compact-set.ts';
 import type { PermitHolder, PermitWatch } from '../../core/metadata/permits.ts';
+import { scheduler } from '../../core/scheduler.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';
@@ -11,7 +12,7 @@ import type { Permit, Sessions } from './sessions.ts';
 const SWEEP_EVERY_MS = 100;
 
 /** Each check may verify a signature and write a response. */
-const MAX_CHECKS_PER_TURN = 64;
+const MAX_CHECKS_PER_TASK = 64;
 
 interface PermitParts {
   readonly sessions: Sessions;
@@ -35,7 +36,7 @@ export class OpenPermits implements PermitWatch {
    * not specify the client.
    */
   readonly #ofInstances = new Set<Permit>();
-  /** The permits that must be checked again. This may take some turns of the event loop. */
+  /** The permits that must be checked again. This may take several tasks of the scheduler. */
   readonly #toRecheck = new Set<Permit>();
   /** The policy for which all permits were last marked for a check. */
   #policy: SessionPolicy | null = null;
@@ -132,7 +133,7 @@ export class OpenPermits implements PermitWatch {
     let checks = 0;
     for (const permit of this.#toRecheck) {
       checks += 1;
-      if (checks > MAX_CHECKS_PER_TURN) break;
+      if (checks > MAX_CHECKS_PER_TASK) break;
       this.#toRecheck.delete(permit);
       const end = this.#parts.sessions.findEnd(permit);
       if (end === null) this.#watchExpiry(permit);
@@ -142,6 +143,6 @@ export class OpenPermits implements PermitWatch {
       }
     }
     this.#isChecking = this.#toRecheck.size > 0;
-    if (this.#isChecking) setImmediate(() => this.#check());
+    if (this.#isChecking) scheduler.add('wakes', () => this.#check());
   }
 }

@@ -2,7 +2,7 @@ import { type AccessChange, isUndo, namesProfile } from '@metad/kv-store/interna
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';
-import { inTurns } from '../../core/steps.ts';
+import { inTurns } from '../../core/scheduler.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-warnings.ts';
 import { mayJoinFiles, reviewJoins } from '../boot-files/checks/join-review.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';

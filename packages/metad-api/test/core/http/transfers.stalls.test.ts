@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
 import { type AddressInfo, connect } from 'node:net';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { StreamExchange } from '../../../src/features/gateways/requests/stream-exchange.ts';
 import { listening } from '../../support/listening.ts';
 import { TestNode } from '../../support/test-node.ts';
@@ -38,12 +39,20 @@ async function stallHttp2({ apps }: TestNode) {
     const exchange = new StreamExchange(request, apps.claimants.ofRequest);
     apps.metadata(Object.assign(exchange, { gatewayKey: undefined }), exchange);
   });
+  // Other traffic on the connection is no progress of this stream.
+  const traffic = () => void (session.destroyed || session.ping(() => setTimeout(traffic, 50)));
+  traffic();
   onTestFinished(() => {
     session.destroy();
     server.close();
   });
   session.request({ ':path': '/big' }).on('error', () => undefined);
 }
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  return () => void vi.useRealTimers();
+});
 
 const STALLS: Record<string, (node: TestNode) => Promise<void>> = {
   read: ({ apps }) => stall(apps.metadataListener, '/big'),
@@ -63,7 +72,12 @@ test('a stalled client is disconnected early when other clients need its memory'
     expect(onRequest).toHaveBeenLastCalledWith(expect.objectContaining({ status: 503, isShed: true }));
   }
   for (const { name, node, used } of cases) {
-    await vi.waitFor(() => expect(used(), name).toBe(0), 20_000);
+    // Half a minute is not enough for the limit that applies while memory is plentiful.
+    for (let second = 0; second < 30 && used() > 0; second += 1) {
+      vi.advanceTimersByTime(1000);
+      await sleep(20);
+    }
+    expect(used(), name).toBe(0);
     expect((await node.metadata('/big?pretty=true', { client: HEALTHY })).status, name).toBe(200);
   }
 }, 60_000);
@@ -74,7 +88,9 @@ test('a stream that has received its large event may be idle again', async () =>
   const connected = once(server, 'connection');
   const request = http.get({ host: '127.0.0.1', port, path: '/big', headers: EVENTS });
   const [[socket], [response]] = await Promise.all([connected, once(request, 'response')]);
-  await vi.waitFor(() => expect([used() > 0, socket.timeout]).toEqual([true, 3000]), 10_000);
+  await vi.waitFor(() => expect(used()).toBeGreaterThan(0), 10_000);
   response.on('error', () => undefined).resume();
-  await vi.waitFor(() => expect([used(), socket.timeout]).toEqual([0, 0]), 10_000);
+  await vi.waitFor(() => expect(used()).toBe(0), 10_000);
+  vi.advanceTimersByTime(120_000);
+  expect(socket.destroyed).toBe(false);
 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { answerOf } from '../../../src/core/http/answer.ts';
 import type { ApiRequest } from '../../../src/core/http/api-request.ts';
 import { Budget, budgetAccountAt } from '../../../src/core/http/budget.ts';
@@ -108,21 +108,45 @@ describe('large answers', () => {
     expect(transfers.sent.used).toBe(limit / 8);
   });
 
-  test('may pause for a minute, until more than half of the memory is in use', () => {
+  /** Returns the seconds after which a client that never reads, and one that reads every 12 s, are disconnected. */
+  function cutAfter(isScarceAt: (second: number) => boolean): (number | null)[] {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
     const transfers = new Transfers({ maxReceivedBytes: 1, maxSentBytes: 8 * MIB });
-    const readers = [1, 2, 3, 4].map((n) => ({ ...request(`10.0.0.${n}`), limitPause: vi.fn() }));
-    for (const [at, { request, limitPause, done }] of readers.entries()) {
-      expect(transfers.admit(large(3 * MIB), { ...request, limitPause })).toEqual(
-        at < 3 ? null : expect.objectContaining({ reason: 'unavailable' }),
-      );
-      if (at === 0) done();
+    const [small, ballast] = [large(MIB), large(4 * MIB)];
+    const cutAt: (number | null)[] = [null, null];
+    let second = 0;
+    for (const [i, sentMark] of [() => 0, () => Math.floor(second / 12)].entries()) {
+      const disconnect = () => (cutAt[i] ??= second);
+      transfers.admit(small, { ...request(`10.0.0.${i}`).request, sentMark, disconnect });
     }
-    expect(readers.map(({ limitPause }) => limitPause.mock.calls.flat())).toEqual([
-      [60_000],
-      [60_000, 3000],
-      [60_000, 3000],
-      [],
-    ]);
+    for (second = 1; second < 100; second += 1) {
+      const other = request('10.0.0.9');
+      if (isScarceAt(second)) expect(transfers.admit(ballast, other.request)).toBeNull();
+      vi.advanceTimersByTime(1000);
+      other.done();
+    }
+    return cutAt;
+  }
+
+  test('may pause for a minute, but only for 3 s while memory is scarce', () => {
+    expect(cutAfter(() => false)).toEqual([61, null]);
+    expect(cutAfter((second) => second === 8)).toEqual([61, null]);
+    expect(cutAfter((second) => second % 5 === 0)).toEqual([20, null]);
+    expect(cutAfter(() => true)[0]).toBe(4);
+  });
+
+  test('are not charged to a prompt client while slow clients still receive them', () => {
+    const transfers = new Transfers({ maxReceivedBytes: 1, maxSentBytes: 16 * MIB });
+    const refused: string[] = [];
+    for (let change = 0; change < 14; change += 1) {
+      const [answer, prompt] = [large(MIB), request('10.0.0.1')];
+      expect(transfers.admit(answer, prompt.request)).toBeNull();
+      const problem = transfers.admit(answer, request('10.0.0.2').request);
+      if (problem !== null) refused.push(problem.reason);
+      prompt.done();
+    }
+    expect([transfers.sent.used, refused]).toEqual([8 * MIB, Array(6).fill('tooManyRequests')]);
   });
 
   test('are charged once for all clients, until the last one has received them', () => {

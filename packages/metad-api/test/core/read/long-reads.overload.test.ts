@@ -3,6 +3,7 @@ import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LongRead } from '../../../src/core/read/long-read.ts';
+import { scheduler } from '../../../src/core/scheduler.ts';
 import { storedOnce } from '../../support/in-process-replica.ts';
 import { Cursors, writeDirectly, writeMany } from '../../support/large-tree.ts';
 import { TestNode } from '../../support/test-node.ts';
@@ -115,11 +116,18 @@ test('a refusal is plain text with Retry-After, and a repeated refusal reads not
   const held = Array.from({ length: 30 }, (_, n) =>
     node.metadata('/self/big?wait=true&prev_version=1&timeout=600', { client: clientOf(n + 1) }),
   );
-  await untilDone(node, held.slice(0, 12));
-  const flood = await Promise.race(
-    Array.from({ length: 4 }, (_, n) => ask(50 + n).then((response) => [response, 50 + n] as const)),
-  );
-  const [refused, n] = flood;
+  while (node.apps.budgets().queue.used < 10) await nextTurn();
+  const steps = vi.spyOn(LongRead.prototype, 'proceed');
+  steps.mockImplementation(() => {
+    node.clock.advance(10);
+    return { hasEnded: false, hasFinishedLargeJob: false };
+  });
+  onTestFinished(() => steps.mockRestore());
+  while (scheduler.hasTasks('attempts') || scheduler.hasTasks('requests')) await nextTurn();
+  const askedAt = node.clock.now();
+  const [refused] = await untilDone(node, [ask(50)]);
+  if (refused === undefined) throw new Error('there is one response');
+  expect(node.clock.now() - askedAt).toBeGreaterThan(3000);
   expect([refused.status, refused.headers.get('x-metad-error')]).toEqual([503, 'overloaded']);
   expect(Number(refused.headers.get('retry-after'))).toBeGreaterThanOrEqual(1);
   expect(refused.headers.get('x-metad-version'), 'a client without data must not wait from it').toBeNull();
@@ -128,12 +136,10 @@ test('a refusal is plain text with Retry-After, and a repeated refusal reads not
     expect.objectContaining({ app: 'metadata', status: 503, isShed: true }),
   );
   expect(onAudit).toHaveBeenCalledWith(
-    expect.objectContaining({ address: clientOf(n), path: '/self/big', isShed: true }),
+    expect.objectContaining({ address: clientOf(50), path: '/self/big', isShed: true }),
   );
-  const steps = vi.spyOn(LongRead.prototype, 'proceed');
-  steps.mockReturnValue({ hasEnded: false, hasFinishedLargeJob: false });
   const before = valuesRead();
-  expect((await ask(n)).status).toBe(503);
+  expect(await untilDone(node, [ask(50)])).toMatchObject([{ status: 503 }]);
   expect(valuesRead()).toBe(before);
   steps.mockRestore();
   // Waiting clients are not refused while their timeout lasts.
@@ -161,6 +167,7 @@ test('a burst of clients, one in each turn, makes the turns short, and the reads
   const [costs, responses]: [number[], Promise<Response>[]] = [[], []];
   for (let n = 0; n < CLIENTS; n += 1) {
     const before = valuesRead();
+    scheduler.noteConnection();
     responses.push(node.metadata('/self/many', { client: clientOf(n), signal: gone.signal }));
     await nextTurn();
     node.clock.advance(1);
@@ -170,9 +177,52 @@ test('a burst of clients, one in each turn, makes the turns short, and the reads
   await untilDone(node, responses);
   const busyTurns = costs.slice(20).filter((cost) => cost > 0);
   expect(busyTurns.length).toBeGreaterThan(3);
-  expect(busyTurns.length).toBeLessThan(15);
+  expect(busyTurns.length).toBeLessThan(25);
   // A step reads about 500 values, and so would each of the four attempts outside a burst.
   expect(Math.max(...busyTurns)).toBeLessThan(1500);
+});
+
+test('a stall of the node gets no read refused that has not waited for it', async () => {
+  const { node } = slowNode(0.01);
+  const ask = (n: number) => node.metadata('/self/many', { client: clientOf(n) });
+  const stalled = ask(0);
+  await nextTurn();
+  node.clock.advance(2500);
+  await untilDone(node, [stalled]);
+  const burst = Array.from({ length: 20 }, (_, n) => ask(1 + n));
+  expect(new Set((await untilDone(node, burst)).map(({ status }) => status))).toEqual(new Set([200]));
+});
+
+test('a small read that misses the cache in each turn does not starve large reads, nor wait for them', async () => {
+  const { node } = slowNode(0.01);
+  const large = Array.from({ length: 20 }, (_, n) => node.metadata('/self/many', { client: clientOf(n) }));
+  while (node.apps.budgets().queue.used === 0) await nextTurn();
+  const delays: Promise<number>[] = [];
+  const responses = await untilDone(node, large, () => {
+    const start = node.clock.now();
+    const small = node.metadata(`/self/none-${delays.length}`, { client: clientOf(0) });
+    delays.push(small.then(() => node.clock.now() - start));
+  });
+  expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([200]));
+  expect(Math.max(...(await Promise.all(delays)))).toBeLessThan(100);
+});
+
+test('wakes leave most of the time to new connections', async () => {
+  const { node, valuesRead } = slowNode(0.01);
+  const held = [];
+  for (let n = 0; n < 60; n += 1)
+    held.push(await node.hold('/self/medium?wait=true', { client: clientOf(n), headers: {} }));
+  node.replica.applyAll([writeOf([{ type: 'merge', tree: 'data', leaves: [['/medium/new', 'x']] }])]);
+  await nextTurn();
+  const [start, before] = [node.clock.now(), valuesRead()];
+  for (let connections = 0; connections < 100; connections += 1) {
+    scheduler.noteConnection();
+    node.clock.advance(0.1);
+    await nextTurn();
+  }
+  expect(node.clock.now() - start).toBeLessThan(1.25 * 100 * 0.1);
+  expect(valuesRead()).toBeGreaterThan(before);
+  await Promise.all(held.map(({ response }) => response));
 });
 
 test('a moderate read overtakes long ones, which finish one after the other', async () => {

@@ -7,6 +7,7 @@ import type { Form } from '../../../src/core/http/negotiate.ts';
 import { CLIENT_GONE, unavailable } from '../../../src/core/http/problem.ts';
 import { FairQueue } from '../../../src/core/read/fair-queue.ts';
 import { formKeyOf } from '../../../src/core/render/render.ts';
+import { scheduler } from '../../../src/core/scheduler.ts';
 import { Access } from '../../../src/core/view/access.ts';
 import { storedOnce } from '../../support/in-process-replica.ts';
 import { Cursors, manyLeaves, writeDirectly, writeMany } from '../../support/large-tree.ts';
@@ -338,6 +339,8 @@ describe('a stream of a large tree', () => {
     await waitFor(async () => expect(await stream.data()).toEqual([expected]));
     await node.write('PUT', '/v1/data/big/new', 'x');
     const before = stream.chunks.length;
+    // Each batch takes a whole turn.
+    scheduler.clock = { now: () => 1000 * (node.clock.now() + stream.chunks.length) };
     while (stream.chunks.length === before) await new Promise((resolve) => setImmediate(resolve));
     // A heartbeat is due while the event is being sent.
     node.clock.advance(15_000);

@@ -1,9 +1,10 @@
 import type { MetadApps } from '@metad/metad-api';
+import { type GatewayStream, isSourcePath, QUERY_HEADER, scheduler } from '@metad/metad-api/internal';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import type { Connections } from './connections.ts';
 import { refuseSession, serveSession } from './gateway-sessions.ts';
+import { runStreamInScope } from './request-scope.ts';
 import type { ServerPort } from './server-port.ts';
-import { inTurns } from './stream-turns.ts';
 
 export interface HandOver {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
@@ -36,7 +37,7 @@ export function handOverGateways({
   onTooOld,
 }: HandOver): GatewayReceiver {
   const { metadata, manage } = connections;
-  const serveInTurns = inTurns(serveStream);
+  const serveInTurns = (request: GatewayStream): void => serveInTurn(serveStream, request);
   return {
     begin(socket) {
       if (!metadataPort.isAccepting) return false;
@@ -66,4 +67,19 @@ export function handOverGateways({
       secure.on('error', close).once('data', () => secure.end(TOO_OLD_RESPONSE));
     },
   };
+}
+
+/**
+ * Serves a gateway's own query at once, and a guest's request when the scheduler has time. When another node fails, its
+ * gateways move thousands of long polls at once. Handling them in one turn would block this node's heartbeats and read
+ * barriers for seconds, and the gateways would then fail over from this node too.
+ */
+export function serveInTurn(handler: (request: GatewayStream) => void, request: GatewayStream): void {
+  const { headers, stream } = request;
+  const serve = (): void => {
+    if (!stream.destroyed) runStreamInScope(handler, request);
+  };
+  const queue = isSourcePath(headers[':path'] ?? '') ? 'boots' : 'requests';
+  if (headers[QUERY_HEADER] !== undefined || scheduler.hasTimeFor(queue)) serve();
+  else scheduler.add(queue, serve);
 }

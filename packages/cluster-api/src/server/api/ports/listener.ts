@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { continueOnRead } from '@metad/metad-api/internal';
+import { continueOnRead, scheduler } from '@metad/metad-api/internal';
 import type { ListenAddress } from '../../../common/values/address.ts';
 import type { NodeLimits } from '../../config/node-config.ts';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
@@ -50,13 +50,6 @@ export interface PortOptions {
   readonly limits: Pick<NodeLimits, 'headerTimeoutMs' | 'requestTimeoutMs'>;
 }
 
-let acceptedCount = 0;
-
-/** Returns how many connections all ports of this thread have accepted. These ports share one event loop. */
-export function countAccepted(): number {
-  return acceptedCount;
-}
-
 /** Opens an HTTP port. All ports of a node are created here. Rejects with a ListenError when the address can't be used. */
 export async function listen(options: PortOptions): Promise<ServerPort> {
   const { upgrades, connections } = options;
@@ -68,9 +61,7 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
   });
   const secure = secureConnections(server, options);
   if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket, options.network));
-  server.on('connection', () => {
-    acceptedCount += 1;
-  });
+  server.on('connection', () => scheduler.noteConnection());
   const port = new ServerPort(server, { ...options, secure });
   const take = requestListener(port, options, declined);
   server.on('request', (request, response) => {
@@ -161,8 +152,6 @@ function requestListener(
     response.once('socket', (socket) =>
       setImmediate(() => {
         connections.pipelined.remove(socket);
-        // A large response sets a timeout on the socket. Node.js clears it only if the connection becomes idle.
-        socket.setTimeout(0);
         if (!socket.destroyed) runInScope(begin, request, response);
       }),
     );

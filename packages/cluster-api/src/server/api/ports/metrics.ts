@@ -92,7 +92,7 @@ export class HttpMetrics extends RequestMetrics {
   );
   readonly #shedReads = this.counter(
     'metad_http_reads_shed_total',
-    'Large metadata reads that were refused because this node was overloaded.',
+    'Metadata reads that were refused because this node was overloaded.',
   );
   readonly #unregistered = this.counter(
     'metad_unregistered_requests_total',

@@ -1,6 +1,7 @@
 import type { Operations, Version } from '@metad/kv-store';
 import type { AccessChange, StateView } from '@metad/kv-store/internal';
-import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
+import { inTurns } from '../../scheduler.ts';
+import { finishWithin, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
 
 /** The cost of reading one change of access, in the unit of `StepMeter`. */

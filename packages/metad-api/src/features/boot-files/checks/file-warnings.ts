@@ -7,7 +7,8 @@ import {
   profilePathOf,
 } from '@metad/kv-store/internal';
 import { allows, type Identity } from '../../../core/credentials/credential.ts';
-import { inTurns, type Steps } from '../../../core/steps.ts';
+import { inTurns } from '../../../core/scheduler.ts';
+import type { Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { fileReader } from '../boot-files.ts';
 import { warningsOfForeignNics } from '../network/nics.ts';

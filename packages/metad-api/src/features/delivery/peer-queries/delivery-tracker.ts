@@ -1,6 +1,6 @@
 import { unreachable } from '@metad/raft-core';
 import type { Replica } from '../../../core/replica.ts';
-import { stepwise } from '../../../core/steps.ts';
+import { stepwise } from '../../../core/scheduler.ts';
 import type { Entitlements } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';

@@ -9,7 +9,7 @@ import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
-import { stepwise } from '../../../core/steps.ts';
+import { stepwise } from '../../../core/scheduler.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import { SharedResult } from '../states/shared-result.ts';

@@ -17,8 +17,9 @@ import {
   type ShapeOf,
   SWITCH,
 } from '../../../core/routing/schemas.ts';
+import { inTurns } from '../../../core/scheduler.ts';
 import { sorted } from '../../../core/sort.ts';
-import { inTurns, StepMeter, type Steps } from '../../../core/steps.ts';
+import { StepMeter, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';

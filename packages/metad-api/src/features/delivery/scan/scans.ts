@@ -1,15 +1,18 @@
-import type { StateSource, Version } from '@metad/kv-store';
+import type { StateCursor, StateSource, Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { Requester } from '../../../core/http/api-request.ts';
+import { Budget } from '../../../core/http/budget.ts';
 import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../../core/http/problem.ts';
-import { nextTurn, StepMeter } from '../../../core/steps.ts';
+import { FairQueue } from '../../../core/read/fair-queue.ts';
+import { nextTurn } from '../../../core/scheduler.ts';
+import { StepMeter } from '../../../core/steps.ts';
 import { type Entitlement, Entitlements } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 
 // A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write
 // would affect or who has got a version, or to list hosts. It is a generator that runs in one read transaction, and
-// does one step in each turn of the event loop. Work is measured in leaves: the time that it takes to read one value of
+// does one step in each task of the scheduler. Work is measured in leaves: the time that it takes to read one value of
 // the data (see `StepMeter`).
 
 /** Like `Steps`, and may also yield a promise to wait for. */
@@ -49,23 +52,22 @@ export class Scan {
   }
 }
 
-/**
- * The maximum number of concurrent scans. Each holds a read transaction, and adds a step to each turn of the event
- * loop.
- */
+/** The maximum number of concurrent scans. Each holds a read transaction. Further scans wait. */
 const MAX_AT_ONCE = 4;
-/** A scan fails after this time, because an open read transaction keeps the write-ahead log from being truncated. */
+const MAX_QUEUED = 1024;
+/**
+ * A scan fails this long after its arrival. An open read transaction keeps the write-ahead log from being truncated.
+ */
 const MAX_DURATION_MS = 60_000;
 
-const BUSY = unavailable(
-  `this node is already scanning all hosts for ${MAX_AT_ONCE} other requests, which is the limit; try again`,
-);
+const STOPPING = unavailable('this node is stopping');
 const TIMED_OUT = unavailable('scanning the hosts took too long; try again later');
 
 /** Runs the scans of a node. They don't use the queue of large responses, so guests never wait behind an operator. */
 export class Scans {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
+  readonly #queue = new FairQueue(new Budget({ things: 'requests that scan all hosts', limit: MAX_QUEUED }));
   #running = 0;
 
   constructor(state: StateSource, feed: ChangeFeed) {
@@ -73,32 +75,36 @@ export class Scans {
     this.#feed = feed;
   }
 
-  /** Runs a scan, one step in each turn of the event loop. Gives up if the operator's request has gone. */
-  async run<T>(
-    asker: Pick<Requester, 'onGone'>,
-    begin: (scan: Scan) => Work<Checked<T>>,
-  ): Promise<Checked<T>> {
-    if (this.#running === MAX_AT_ONCE) return refuse(BUSY);
-    const cursor = this.#state.openCursor();
+  /** Runs a scan in steps, once fewer than `MAX_AT_ONCE` are running. Gives up if the operator's request has gone. */
+  async run<T>(requester: Requester, begin: (scan: Scan) => Work<Checked<T>>): Promise<Checked<T>> {
     const deadline = performance.now() + MAX_DURATION_MS;
+    if (this.#running < MAX_AT_ONCE) this.#running += 1;
+    else {
+      const admitted = await this.#queue.join(requester);
+      if (admitted.type === 'problem') return admitted;
+    }
     let isGone = false;
-    const stopListening = asker.onGone(() => {
+    const stopListening = requester.onGone(() => {
       isGone = true;
     });
-    this.#running += 1;
+    let cursor: StateCursor | undefined;
+    let work: Work<Checked<T>> | undefined;
     try {
-      const work = cursor.read((view) => begin(new Scan(view)));
       while (!isGone && performance.now() < deadline) {
-        const step = cursor.read(() => work.next());
+        if (!this.#feed.isLive) return refuse(STOPPING);
+        cursor ??= this.#state.openCursor();
+        const step = cursor.read((view) => {
+          work ??= begin(new Scan(view));
+          return work.next();
+        });
         if (step.done) return step.value;
         await (step.value ?? nextTurn());
-        if (!this.#feed.isLive) return refuse(unavailable('this node is stopping'));
       }
       return refuse(isGone ? CLIENT_GONE : TIMED_OUT);
     } finally {
-      this.#running -= 1;
+      if (!this.#queue.next()) this.#running -= 1;
       stopListening();
-      cursor.close();
+      cursor?.close();
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { StateView } from '@metad/kv-store/internal';
 import type { HostStanding } from '../../../client/delivery-states.ts';
-import { QUERY_COST, StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
+import { stepwise } from '../../../core/scheduler.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { findGivenUpPaths, latestClaimsOf } from '../peer-queries/claimed-paths.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';

@@ -1,7 +1,8 @@
 import type { GuestCounts, NetworkGuests } from '../../../client/delivery-guests.ts';
 import type { FleetStates, StateCounts } from '../../../client/delivery-states.ts';
+import { stepwise } from '../../../core/scheduler.ts';
 import { compareUtf8, sorted } from '../../../core/sort.ts';
-import { StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
+import { StepMeter, type Steps } from '../../../core/steps.ts';
 import { GuestStates, type StateParts } from './guest-states.ts';
 import { SharedResult } from './shared-result.ts';
 import { type Census, commonestFirst, countStates, Tally } from './state-counts.ts';

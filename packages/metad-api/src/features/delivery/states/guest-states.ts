@@ -1,6 +1,7 @@
 import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import type { HostStanding, StateFilter } from '../../../client/delivery-states.ts';
-import { StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
+import { stepwise } from '../../../core/scheduler.ts';
+import { StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { RECENT_MS } from '../../request-log/refusal.ts';

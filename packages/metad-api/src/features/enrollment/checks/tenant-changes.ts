@@ -10,7 +10,8 @@ import {
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';
-import { inTurns, type Steps } from '../../../core/steps.ts';
+import { inTurns } from '../../../core/scheduler.ts';
+import type { Steps } from '../../../core/steps.ts';
 import type { GatewayContacts } from '../../gateways/status/gateway-contacts.ts';
 import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { formatList } from '../../gateways/status/gateway-problems.ts';

@@ -8,7 +8,8 @@ import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
-import { inTurns, nextTurn, type Steps } from '../../../core/steps.ts';
+import { inTurns, nextTurn } from '../../../core/scheduler.ts';
+import type { Steps } from '../../../core/steps.ts';
 import { conditionOf } from '../../gateways/status/conditions.ts';
 import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { ListedVms, type ListFailure } from '../../gateways/status/inventories.ts';

@@ -35,6 +35,7 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
   readonly #headers: IncomingHttpHeaders;
   readonly #port: GatewayStream['port'];
   readonly #accountOf: BudgetAccountOf;
+  #sentSlices = 0;
 
   constructor({ stream, headers, socket, port }: GatewayStream, accountOf: BudgetAccountOf) {
     this.method = headers[':method'] ?? 'GET';
@@ -90,10 +91,12 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
     else this.#stream.once('close', listener);
   }
 
-  limitPause(ms: number): void {
-    const stream = this.#stream;
-    if (stream.listenerCount('timeout') === 0) stream.on('timeout', () => stream.destroy());
-    stream.setTimeout(ms);
+  sentMark(): number {
+    return this.#sentSlices;
+  }
+
+  disconnect(): void {
+    this.#stream.destroy();
   }
 
   answer(answer: Answer, requestId: string): void {
@@ -120,7 +123,10 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
   /** The gateway's own streams are not paced. */
   #paced(): Writable {
     const nic = this.header(NIC_HEADER);
-    return nic === undefined ? this.#stream : paced(this.#stream, nic);
+    const count = (): void => {
+      this.#sentSlices += 1;
+    };
+    return nic === undefined ? this.#stream.on('drain', count) : paced(this.#stream, nic, count);
   }
 
   #respond(status: number, fields: readonly string[], requestId: string): void {

@@ -20,7 +20,7 @@ import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
-import { inTurns } from '../../../core/steps.ts';
+import { inTurns } from '../../../core/scheduler.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import { gatewayFlag, gatewayKeysIn } from '../../records/gateway-keys.ts';
 import { noGateway } from '../assignments/assignment-plan.ts';

@@ -10,8 +10,8 @@ import type {
 } from '../../../client/managed-gateways.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
 import { clusterTimeOf, isInvited } from '../../../core/replica.ts';
+import { stepwise } from '../../../core/scheduler.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
-import { stepwise } from '../../../core/steps.ts';
 import { type Assignee, revisionIn, segmentId, UNASSIGNED } from '../../records/assignments.ts';
 import {
   type GatewayFlags,

@@ -23,7 +23,7 @@ import {
   response,
   SWITCH,
 } from '../../../core/routing/schemas.ts';
-import { inTurns } from '../../../core/steps.ts';
+import { inTurns } from '../../../core/scheduler.ts';
 import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
 import { addressCommand, HOST_INPUT, putHost } from './host-commands.ts';
 import { HOST, newHostDocument } from './host-documents.ts';

@@ -1,8 +1,10 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
 import type { Reader } from '../../../../src/client/delivery.ts';
+import { Cursors } from '../../../support/large-tree.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
+import { settle } from '../../../support/test-node.ts';
 
 async function shop(): Promise<ObservedNode> {
   const node = new ObservedNode();
@@ -61,19 +63,23 @@ test('pages go through hosts, addresses and ranges', async () => {
   expect(names).toEqual([['10.0.0.1'], ['10.0.0.1@red'], ['10.0.0.3'], ['10.0.8.0/24'], []]);
 });
 
-test('guests are answered during a scan, and a fifth scan is refused', async () => {
+test('guests are answered during a scan, and further scans wait for the first four', async () => {
   const node = await shop();
   const rules = Array.from({ length: 2000 }, (_, n) => [`10.9.${n >> 8}.${n & 255}`, []] as const);
   node.replica.applyAll([writeOf([{ type: 'setRules', rules }])]);
+  const cursors = new Cursors(node);
   const order: number[] = [];
-  const scans = [1, 2, 3, 4, 5].map(async () =>
-    order.push((await node.manage('GET', '/v1/readers/other')).status),
-  );
-  await Promise.race(scans);
+  const scan = async (sent = {}) =>
+    order.push((await node.manage('GET', '/v1/readers/other', undefined, sent)).status);
+  const gone = new AbortController();
+  const scans = [...Array.from({ length: 10 }, () => scan()), scan({ signal: gone.signal })];
+  await settle();
   expect((await node.read('10.0.0.1', '/self')).status).toBe(200);
-  expect(order).toEqual([503]);
+  expect(order).toEqual([]);
+  gone.abort();
   await Promise.all(scans);
-  expect(order).toEqual([503, 200, 200, 200, 200]);
+  expect(order).toEqual([499, ...Array(10).fill(200)]);
+  expect(cursors).toMatchObject({ opened: 10, most: 4, open: 0 });
 });
 
 test('a preview counts whom a write reaches, if it is asked to', async () => {

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { FleetStates, RosterHost, RosterPage } from '../../../../src/client/delivery-states.ts';
 import { SharedResult } from '../../../../src/features/delivery/states/shared-result.ts';
+import { Cursors } from '../../../support/large-tree.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { PROXY, viaProxy } from '../../../support/tenant-node.ts';
 import { ManualClock } from '../../../support/test-node.ts';
@@ -78,17 +79,17 @@ test('guests without a host are counted apart, and unknown clients never', async
   });
 });
 
-test('sorted pages are limited like other scans, so they take no slot from the large answers of guests', async () => {
+test('sorted pages are queued like other scans, so they take no slot from the large answers of guests', async () => {
   const node = new ObservedNode();
   await node.write('POST', '/v1/batch', {
     do: Array.from({ length: 20 }, (_, i) => ({ put: `/v1/hosts/vm-${i}`, value: { addresses: [] } })),
   });
+  const cursors = new Cursors(node);
   const pages = [1, 2, 3, 4, 5, 6].map((limit) =>
     node.manage('GET', `/v1/roster?sort=address&limit=${limit}`),
   );
-  expect((await Promise.all(pages)).map(({ status }) => status).sort()).toEqual([
-    200, 200, 200, 200, 503, 503,
-  ]);
+  expect((await Promise.all(pages)).map(({ status }) => status)).toEqual(Array(6).fill(200));
+  expect(cursors.most).toBe(4);
 });
 
 test('a failure stands until a later claim for its path at any node, or until the guest has left that path', async () => {

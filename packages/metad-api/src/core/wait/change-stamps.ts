@@ -1,7 +1,11 @@
 import type { Change, Version } from '@metad/kv-store';
+import { PROFILES } from '@metad/kv-store/internal';
+import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
-/** The size of the table. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */
+/** The slots for paths. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */
 const SLOTS = 2 ** 20;
+/** Clients and networks have slots of their own, so that a write of data is never taken for a change of access. */
+const CLIENT_SLOTS = 2 ** 19;
 
 const SLASH = 0x2f;
 const FNV_PRIME = 16_777_619;
@@ -12,14 +16,15 @@ const START = { path: 0x811c_9dc5 | 0, client: 0x1b87_3593, network: 0x2545_f491
 export type Slots = number | readonly number[];
 
 /**
- * Tells the response cache whether an entry is still valid. It stores the version of the last change that the
- * `ChangeFeed` has published at or below each path, and of each client and network.
+ * Tells whether a cached response is still valid, and whether a waiting client may have missed something. It stores the
+ * version of the last change that the `ChangeFeed` has published at or below each path, and of each client and network.
  *
  * Names are hashed into the slots of a fixed table. So nothing is stored for a reader, and a write costs the same
  * however much is cached. Names that share a slot only cause an unnecessary read.
  */
 export class ChangeStamps {
-  readonly #versions = new Float64Array(SLOTS);
+  readonly #versions = new Float64Array(SLOTS + CLIENT_SLOTS);
+  readonly #ofType = new Map<Change['type'], Version>();
   #resetAt = 0;
 
   /** Must be called for each published change. */
@@ -32,6 +37,8 @@ export class ChangeStamps {
       for (const path of change.paths) this.#stampPath(path, change.version);
       return;
     }
+    const isOnlyOfProfiles = change.hosts.length === 1 && change.hosts[0] === PROFILES;
+    if (!isOnlyOfProfiles) this.#ofType.set(change.type, change.version);
     const kind = change.type === 'network' ? 'network' : 'client';
     for (const name of change.hosts) this.#versions[slotOf(kind, name)] = change.version;
   }
@@ -42,6 +49,31 @@ export class ChangeStamps {
     let last = this.#resetAt;
     for (const slot of slots) last = Math.max(last, this.#versions[slot] ?? 0);
     return last;
+  }
+
+  /** Whether data at or below one of these paths may have changed after `since`. */
+  concernsPaths(paths: readonly string[], since: Version): boolean {
+    return paths.some((path) => this.lastChange(slotOf('path', path)) > since);
+  }
+
+  /** Whether the rules, the mapping or the host of `client` may have changed after `since`. */
+  concernsAddress(client: string, since: Version): boolean {
+    return this.lastChange(slotOf('client', client)) > since;
+  }
+
+  /** Like `concernsAddress`, and includes what the client shares with others: see `sharedSourceOf`. */
+  concernsClient(client: string, entitlement: Entitlement, since: Version): boolean {
+    if (this.concernsAddress(client, since)) return true;
+    const source = sharedSourceOf(client, entitlement);
+    return source !== null && this.lastChange(slotOf('network', source)) > since;
+  }
+
+  /**
+   * Whether there was any change of this type after `since`. This also finds the change of a host without addresses,
+   * which lists no client. A change of only the boot files of profiles has the type `network` too, but is ignored here.
+   */
+  hasAny(type: 'owner' | 'network', since: Version): boolean {
+    return (this.#ofType.get(type) ?? 0) > since;
   }
 
   /**
@@ -62,7 +94,8 @@ export class ChangeStamps {
 
 /** Returns the slot of a path, a client or a network. A path must be canonical. */
 export function slotOf(kind: keyof typeof START, name: string): number {
-  return slotAt(hashOf(name, START[kind]));
+  const slot = slotAt(hashOf(name, START[kind]));
+  return kind === 'path' ? slot : SLOTS + (slot % CLIENT_SLOTS);
 }
 
 /** FNV-1a, continued from `start`. */

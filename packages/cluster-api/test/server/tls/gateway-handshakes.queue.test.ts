@@ -1,17 +1,22 @@
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { expect, test } from 'vitest';
-import { HandshakeQueue } from '../../../src/server/tls/handshake-queue.ts';
+import { scheduler } from '@metad/metad-api/internal';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { queueHandshake } from '../../../src/server/tls/gateway-handshakes.ts';
 
 function flood(count: number, maxWaitMs: number) {
   const begun: Socket[] = [];
-  const queue = new HandshakeQueue((socket) => begun.push(socket), maxWaitMs);
+  const clock = vi.spyOn(scheduler.clock, 'now').mockImplementation(() => begun.length / 4);
+  onTestFinished(() => clock.mockRestore());
   const sockets = Array.from({ length: count }, () => new Socket());
-  for (const socket of sockets) queue.add(socket);
+  for (const socket of sockets) queueHandshake(socket, maxWaitMs, () => begun.push(socket));
   return { begun, sockets };
 }
 
 test('a flood of handshakes leaves a turn to other connections after each few, and skips clients that are gone', async () => {
+  // Earlier tests may have left a new connection for the next turn.
+  await scheduler.wait('steps');
+  await setImmediate();
   const { begun, sockets } = flood(20, Number.POSITIVE_INFINITY);
   sockets[0]?.destroy(new Error('reset'));
   const counts = [begun.length];
