@@ -39,15 +39,18 @@ func NewRegistration(folder string) *Registration {
 	return &Registration{File: filepath.Join(folder, "registered"), machine: fmt.Sprintf("%x\n", sha256.Sum256(identity))}
 }
 
-// Exists tells whether this machine has been registered. It reads the file each time.
+// Exists tells whether this machine has been registered. It reads the file each time. A file that is unreadable or incomplete,
+// as after a crash, is considered this machine's.
 func (r *Registration) Exists() bool {
+	_, err := os.Stat(r.File)
 	content, _ := os.ReadFile(r.File)
-	return r.isUnsaved || string(content) == r.machine
+	isOfOtherMachine := bytes.HasSuffix(content, []byte("\n")) && string(content) != r.machine
+	return r.isUnsaved || err == nil && !isOfOtherMachine
 }
 
 // Save records the registration. If the file can't be written, only the first call returns an error.
 func (r *Registration) Save() error {
-	if r.Exists() {
+	if content, _ := os.ReadFile(r.File); r.isUnsaved || string(content) == r.machine {
 		return nil
 	}
 	err := durable.WriteFile(r.File, []byte(r.machine))

@@ -24,6 +24,25 @@ func TestACloneDoesNotInheritTheRegistration(t *testing.T) {
 	}
 }
 
+func TestAnIncompleteFileKeepsTheRegistrationAndIsRepaired(t *testing.T) {
+	r := NewRegistration(t.TempDir())
+	for _, content := range []string{"", r.machine[:10], "\x00\x00"} {
+		if err := os.WriteFile(r.File, []byte(content), 0o600); err != nil || !r.Exists() || r.Save() != nil {
+			t.Fatalf("%q: %v", content, err)
+		}
+		if saved, _ := os.ReadFile(r.File); string(saved) != r.machine {
+			t.Errorf("%q was replaced by %q", content, saved)
+		}
+	}
+}
+
+func TestAnUnreadableFileKeepsTheRegistration(t *testing.T) {
+	r := NewRegistration(t.TempDir())
+	if r.Exists() || os.Mkdir(r.File, 0o700) != nil || !r.Exists() {
+		t.Fail()
+	}
+}
+
 func TestWithoutAFolderTheRegistrationLastsUntilTheEnd(t *testing.T) {
 	r := NewRegistration(os.DevNull)
 	if r.Exists() || r.Save() == nil || !r.Exists() || r.Save() != nil {
