@@ -208,7 +208,7 @@ func TestACorruptListOfTransientDomainsFailsWithARemedy(t *testing.T) {
 	m.folders.LibvirtDefinitions = t.TempDir()
 	inventory := m.inventory()
 	m.write(inventory.MemoryFile, `[{"Key":`)
-	if _, err := inventory.All(); err == nil || !strings.Contains(err.Error(), "if the file is corrupt, delete it") {
+	if _, err := inventory.All(); err == nil || !strings.Contains(err.Error(), "first start the transient domains") {
 		t.Fatalf("got %v", err)
 	}
 	if err := os.Remove(inventory.MemoryFile); err != nil {

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"metad/integrations/internal/durable"
 )
 
 // The most transient domains that are remembered. The oldest are forgotten first.
@@ -45,8 +47,8 @@ func (i *Inventory) withTransient(listed []VM, failure error) (vms []VM, err err
 		err = json.Unmarshal(text, &before)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return listed, fmt.Errorf("can't read the transient domains in %s: %w; if the file is corrupt, delete it, "+
-			"but then `metadctl host prune` treats stopped transient domains as deleted until they run again", i.MemoryFile, err)
+		return listed, fmt.Errorf("can't read the transient domains in %s: %w; if the file is corrupt, "+
+			"first start the transient domains whose hosts `metadctl host prune` must keep, and then delete the file", i.MemoryFile, err)
 	}
 	// The name counts too: a VM that copies a UUID must not make us forget the original.
 	idOf := func(vm VM) string { return fmt.Sprint(vm.Key, vm.UUIDs) }
@@ -63,7 +65,8 @@ func (i *Inventory) withTransient(listed []VM, failure error) (vms []VM, err err
 	}
 	kept := transient[max(0, len(transient)-maxTransient):]
 	if !slices.EqualFunc(before, kept, func(a, b VM) bool { return idOf(a) == idOf(b) }) {
-		failure = cmp.Or(failure, writeJSON(i.MemoryFile, kept))
+		text, _ := json.Marshal(kept)
+		failure = cmp.Or(failure, durable.ReplaceFile(i.MemoryFile, text))
 	}
 	// A domain that still has its status file exists beyond doubt, even if it has no served NIC.
 	present := map[string]VM{}
