@@ -56,7 +56,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	for _, nic := range finder.Find(t, time.Now()) {
 		ports = append(ports, Port{NIC: nic})
 	}
-	if err := finder.HangError(); err != nil {
+	if err := errors.Join(finder.HangError(), finder.LoadError()); err != nil {
 		return fmt.Errorf("can't list the running VMs: %w", err)
 	}
 	if err := addHosts(ctx, nodes, ports); err != nil {

@@ -111,7 +111,7 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 // warnings returns the problems of this machine, for `status` and for the report to the nodes.
 func (g *gateway) warnings(networks []config.Network) []string {
 	found := warnings(g.topology, networks)
-	for _, err := range []error{g.discovery.HangError(), g.follower.Err()} {
+	for _, err := range []error{g.discovery.HangError(), g.discovery.LoadError(), g.follower.Err()} {
 		if err != nil {
 			found = append(found, err.Error())
 		}

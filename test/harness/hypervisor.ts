@@ -42,6 +42,7 @@ export interface Port {
   readonly vm?: string;
   readonly mac?: string;
   readonly network?: string;
+  readonly pinnedNetwork?: string;
   readonly newNetwork?: string;
   readonly state: 'served' | 'unserved' | 'ignored';
   readonly reason?: string;

@@ -4,6 +4,7 @@ package discovery
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -121,8 +122,8 @@ type Discovery struct {
 	saved    background.Task[savedTaps]
 	holders  holders
 	pins     pins
-	// The first Save returns this error.
-	loadErr error
+	// Until the holders and pins are loaded, no NIC is served, and no file is written.
+	isLoaded bool
 }
 
 type savedTaps struct {
@@ -131,15 +132,32 @@ type savedTaps struct {
 	err     error
 }
 
-// New loads the files that Save has stored. It writes no file.
+// New reads no file yet.
 func New(networks []config.Network, folders Folders) *Discovery {
-	d := &Discovery{FolderTimeout: 3 * time.Second, networks: networks, folders: folders}
+	return &Discovery{FolderTimeout: 3 * time.Second, networks: networks, folders: folders}
+}
+
+// load tries to read the files that Save has stored.
+func (d *Discovery) load(t *topology.Topology) {
 	d.saved.Run(d.FolderTimeout, func(savedTaps) savedTaps {
-		pins, err := loadPins(folders.Run)
-		return savedTaps{loadHolders(folders.Run), pins, err}
+		pins, err := loadPins(d.folders.Run)
+		return savedTaps{loadHolders(d.folders.Run), pins, err}
 	})
-	d.holders, d.pins, d.loadErr = d.saved.Last.holders, d.saved.Last.pins, d.saved.Last.err
-	return d
+	switch saved := d.saved.Last; {
+	case d.saved.IsStuck():
+	case saved.err == nil:
+		d.holders, d.pins, d.isLoaded = saved.holders, saved.pins, true
+	case errors.Is(saved.err, errCorruptPins):
+		d.holders, d.pins, d.isLoaded = saved.holders, lostPins(t, d.attached.Last), true
+	}
+}
+
+// LoadError tells why no NIC is served, or returns nil.
+func (d *Discovery) LoadError() error {
+	if d.isLoaded {
+		return nil
+	}
+	return d.saved.Last.err
 }
 
 func (d *Discovery) read(t *topology.Topology, now time.Time) {
@@ -170,7 +188,9 @@ func (d *Discovery) HangError() error {
 
 // Find lists the NICs of all running VMs. No two served ones have the same name.
 func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
-	d.read(t, now)
+	if d.read(t, now); !d.isLoaded {
+		d.load(t)
+	}
 	byTap, withoutTap := d.libvirt.Last.nics()
 	hang := d.HangError()
 	d.pins = d.pins.existingIn(t)
@@ -192,6 +212,9 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		default:
 			continue
 		}
+		if !d.isLoaded && nic.State == Served && nic.Network != "" {
+			nic.MarkUnserved("%v", cmp.Or(d.LoadError(), hang))
+		}
 		d.pins.enforce(&nic, place, d.attached.Last[attachmentFile(link.Index)].value.ID)
 		switch {
 		case nic.NewNetwork != "":
@@ -210,8 +233,10 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 
 // Save stores the pins and the holder of each NIC name, for the next process. It also deletes the attachments of devices that are gone.
 func (d *Discovery) Save(t *topology.Topology) error {
-	current, pins, attached, loadErr := d.holders, d.pins, d.attached.Last, d.loadErr
-	d.loadErr = nil
+	if !d.isLoaded {
+		return d.LoadError()
+	}
+	current, pins, attached := d.holders, d.pins, d.attached.Last
 	d.saved.Run(d.FolderTimeout, func(last savedTaps) savedTaps {
 		if !maps.Equal(pins, last.pins) {
 			if last.err = writeJSON(filepath.Join(d.folders.Run, pinsFile), pins); last.err != nil {
@@ -226,7 +251,7 @@ func (d *Discovery) Save(t *topology.Topology) error {
 		}
 		return savedTaps{current, pins, attached.prune(attachmentFolder(d.folders.Run), t)}
 	})
-	return cmp.Or(loadErr, d.saved.Last.err)
+	return d.saved.Last.err
 }
 
 func explainNoNetwork(nic *NIC, link topology.Link, segment topology.Segment) {

@@ -196,6 +196,7 @@ func TestAHolderKeepsItsNameUntilItHasAnother(t *testing.T) {
 			m.restart()
 		}
 	}
+	m.expect(taps(tap(10, "vnet0", blue), tap(11, "vnet1", lan)), "old unserved: the tap was plugged", refused)
 	m.discovery.Repin(10, "blue")
 	m.expect(taps(tap(10, "vnet0", blue), tap(11, "vnet1", lan)), "old "+mac+"@blue", "new "+mac+"@lan")
 	// The tap outlives its VM.

@@ -25,6 +25,8 @@ type pin struct {
 	Attachment string `json:"attachment,omitempty"`
 	// IsLate is true if the tap had no network while another tap of its VM was already pinned.
 	IsLate bool `json:"late,omitempty"`
+	// IsLost is true if the tap's pin may have been in a corrupt file. The tap is then held in every network.
+	IsLost bool `json:"lost,omitempty"`
 	// See NIC.Mark.
 	Mark string `json:"mark,omitempty"`
 }
@@ -32,16 +34,28 @@ type pin struct {
 // pins has the index of the tap as its key.
 type pins map[int]pin
 
+var errCorruptPins = errors.New(pinsFile + " was corrupt, so the gateway does not know which network this tap was plugged into")
+
 func loadPins(runFolder string) (p pins, err error) {
-	path := filepath.Join(runFolder, pinsFile)
-	text, err := background.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, &p)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("can't read %s, which records the network that each tap was plugged into, so each tap is assumed to belong to the current network of its bridge: %w", path, err)
+	text, err := background.ReadFile(filepath.Join(runFolder, pinsFile))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("no VM gets metadata until the gateway can read which network each tap was plugged into; fix this error: %w", err)
+	case json.Unmarshal(text, &p) != nil:
+		return nil, errCorruptPins
 	}
 	return p, nil
+}
+
+// lostPins replaces the content of a corrupt file. Any device that exists now may have been pinned to another network.
+func lostPins(t *topology.Topology, attached attachments) pins {
+	lost := pins{}
+	for _, link := range t.Links {
+		lost[link.Index] = pin{IsLost: true, Attachment: attached[attachmentFile(link.Index)].value.ID}
+	}
+	return lost
 }
 
 // existingIn returns a copy without the taps that have been deleted.
@@ -61,13 +75,16 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 	if attachment != "" && attachment != p[nic.Index].Attachment {
 		delete(p, nic.Index)
 	}
-	if first := cmp.Or(nic.Network, place.FirstNetwork); p[nic.Index].Network == "" && first != "" && nic.State == Served {
+	isLost := p[nic.Index].IsLost
+	if first := cmp.Or(nic.Network, place.FirstNetwork); p[nic.Index].Network == "" && !isLost && first != "" && nic.State == Served {
 		p[nic.Index] = pin{Network: first, Attachment: attachment, IsLate: p[nic.Index].IsLate}
 	}
 	nic.PinnedNetwork = p[nic.Index].Network
 	switch {
 	case place.NewNetwork != "" && (nic.Network == "" || nic.State != Served):
 		nic.hold(place.NewNetwork, place.Problem)
+	case nic.State == Served && nic.Network != "" && isLost:
+		nic.hold(nic.Network, errCorruptPins.Error())
 	case nic.State == Served && nic.Network != "" && nic.Network != nic.PinnedNetwork:
 		nic.hold(nic.Network, fmt.Sprintf("the tap was plugged into the network %s, but its bridge or VLAN now belongs to %s", nic.PinnedNetwork, nic.Network))
 	}
@@ -83,7 +100,7 @@ func (p pins) setHomes(nics []NIC) {
 	}
 	for _, nic := range nics {
 		if first[nic.VMKey] != "" && nic.State == Ignored && nic.PinnedNetwork == "" {
-			p[nic.Index] = pin{IsLate: true}
+			p[nic.Index] = pin{IsLate: true, IsLost: p[nic.Index].IsLost}
 		}
 		if p[nic.Index].IsLate && nic.PinnedNetwork != "" {
 			homes[nic.VMKey] = first[nic.VMKey]
@@ -123,8 +140,8 @@ func (n *NIC) hold(newNetwork, cause string) {
 
 // CheckMove returns the reason why a held tap would not be served in its new network, or nil. It changes no pin and no holder.
 func (d *Discovery) CheckMove(t *topology.Topology, now time.Time, index int, network string) error {
-	pins, holders, places := d.pins, d.holders, d.Places
-	defer func() { d.pins, d.holders, d.Places = pins, holders, places }()
+	pins, holders, places, isLoaded := d.pins, d.holders, d.Places, d.isLoaded
+	defer func() { d.pins, d.holders, d.Places, d.isLoaded = pins, holders, places, isLoaded }()
 	if d.Repin(index, network); places[index].NewNetwork != "" {
 		d.Places = maps.Clone(places)
 		d.Places[index] = Place{Network: network}

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -57,16 +58,55 @@ func TestANewAttachmentReplacesThePin(t *testing.T) {
 	m.expect(taps(tap(10, "fc0", blue)), "web "+mac+"@blue")
 }
 
-func TestADamagedFileOfPinsIsReportedAndReplaced(t *testing.T) {
-	m := withPinnedTap(t)
+func TestACorruptFileOfPinsHoldsTheExistingTaps(t *testing.T) {
+	const lost = " unserved: pins.json was corrupt"
+	for _, text := range []string{"", "{", `{"10":{"network":1}}`} {
+		m, attachment := withPinnedTap(t), Attachment{Tap: "fc0", MAC: "52:54:00:00:00:14", VM: "fc"}
+		m.attach(11, attachment)
+		m.write(filepath.Join(m.folders.Run, pinsFile), text)
+		both := taps(tap(10, "vnet0", blue), tap(11, "fc0", blue))
+		for range 2 {
+			m.restart()
+			m.expect(both, "web"+lost, "fc"+lost)
+		}
+		m.discovery.Repin(10, "blue")
+		m.expect(both, "web "+mac+"@blue", "fc"+lost)
+		m.attach(11, attachment)
+		m.expect(taps(tap(11, "fc0", blue), tap(12, "vnet0", lan)), "fc 52:54:00:00:00:14@blue", "web "+mac+"@lan")
+	}
+}
+
+func TestATapWithoutANetworkKeepsItsLostPin(t *testing.T) {
+	m := newMachine(t)
+	m.domain("web", os.Getpid(), bridged(mac, "vnet0"), bridged(mac, "vnet1"))
 	m.write(filepath.Join(m.folders.Run, pinsFile), "{")
+	before := taps(tap(10, "vnet0", lan), tap(11, "vnet1", foreign))
+	m.expect(before, "web unserved: pins.json", "web ignored")
+	m.discovery.Repin(10, "lan")
+	m.expect(before, "web "+mac+"@lan", "web ignored")
+	m.expect(taps(before[0], tap(11, "vnet1", blue)), "web "+mac+"@lan", "web unserved: pins.json")
+}
+
+func TestNoTapIsServedUntilThePinsCanBeRead(t *testing.T) {
+	m := withPinnedTap(t)
+	file := filepath.Join(m.folders.Run, pinsFile)
+	if err := cmp.Or(os.Rename(file, file+".kept"), os.Symlink(file, file)); err != nil {
+		t.Fatal(err)
+	}
 	m.restart()
-	if err := m.discovery.Save(topology.New(nil)); !strings.Contains(fmt.Sprint(err), pinsFile) {
+	vnet0 := tap(10, "vnet0", blue)
+	devices := topology.New(taps(topology.Link{Index: blue, Name: "br1", Kind: "bridge"}, vnet0))
+	if nics := m.discovery.Find(devices, m.now); nics[0].State != Unserved || !strings.Contains(nics[0].Reason, file) {
+		t.Errorf("got %+v", nics)
+	}
+	if err := m.discovery.Save(devices); !strings.Contains(fmt.Sprint(err), file) {
 		t.Errorf("got %v", err)
 	}
+	if err := os.Rename(file+".kept", file); err != nil {
+		t.Fatal(err)
+	}
+	m.expect(taps(vnet0), heldInLAN)
 	m.expect(taps(tap(10, "vnet0", lan)), "web "+mac+"@lan")
-	m.restart()
-	m.expect(taps(tap(10, "vnet0", blue)), heldInLAN)
 }
 
 func TestCheckingAMoveChangesNothing(t *testing.T) {

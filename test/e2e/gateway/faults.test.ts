@@ -267,10 +267,15 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
       await run(`hang /run/metad-gateway; ip link set vnet0 master br2`);
       await untilLogged('the file system hangs in /run/metad-gateway');
       await hypervisor.untilPort('vnet0', { state: 'ignored' });
+      expect(await run('ask pve')).toBe('pve');
       await hypervisor.stopService('run');
       await hypervisor.startService('run');
-      expect(await run('ask pve')).toBe('pve');
+      // Without its pins, the new process can't tell whether a tap has changed its network.
+      await hypervisor.untilPort('tap100i0', { state: 'unserved' });
       await run('unhang /run/metad-gateway');
+      await hypervisor.untilPort('tap100i0', { state: 'served' });
+      expect(await run('ask pve')).toBe('pve');
+      await hypervisor.untilPort('vnet0', { state: 'ignored', pinnedNetwork: 'lan' });
       await waitUntil(async () => (await status()).warnings.length === 0, 'the end of the warning');
     });
   });

@@ -217,6 +217,20 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     expect(await run('echo $(ask web) $(ask twin)')).toBe('web twin\n');
   });
 
+  test('a corrupt file of pins holds the running VMs until they are moved', async () => {
+    const served = (await hypervisor.ports()).filter(({ state }) => state === 'served');
+    await hypervisor.stopService('run');
+    await run('truncate -s 5 /run/metad-gateway/pins.json');
+    await hypervisor.startService('run');
+    expect(served.length).toBeGreaterThan(1);
+    for (const { tap = '', network } of served) {
+      const { reason } = await hypervisor.untilPort(tap, { state: 'unserved' });
+      expect(reason).toMatch(/pins.json was corrupt.*metad-gateway move/);
+      await run(`metad-gateway move ${tap} --network ${network}`);
+    }
+    expect(await run('echo $(ask web) $(ask twin)')).toBe('web twin\n');
+  });
+
   test(
     'setup warns of running VMs that a new file would cut off, and asks on a terminal',
     skipFor(missingScript),
