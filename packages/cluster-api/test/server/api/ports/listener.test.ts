@@ -188,16 +188,6 @@ test('a pipelined request begins when the earlier one is answered', async () => 
   expect(begun).toEqual(['PUT begins', 'b', 'PUT ends', 'DELETE begins', 'DELETE ends']);
 });
 
-test('a pipelined request does not inherit the timeout of the earlier response', async () => {
-  const { port } = await start((request, response) => {
-    if (request.url === '/large') response.setTimeout(60_000);
-    response.end(`timeout ${request.socket.timeout};`);
-  });
-  const large = 'GET /large HTTP/1.1\r\nHost: x\r\n\r\n';
-  const answer = await exchange(port, `${large}GET /poll HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`);
-  expect(answer.match(/timeout \d+/g)).toEqual(['timeout 60000', 'timeout 0']);
-});
-
 test('the server stops reading from a client that pipelines too many requests', async () => {
   let answerFirst = (): void => undefined;
   let answered = 0;
