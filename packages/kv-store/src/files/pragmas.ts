@@ -5,7 +5,7 @@ import { StoreError } from './store-error.ts';
 export type Pragma = `${string} = ${string}`;
 
 /** SQLite accepts these words as values of a pragma, but reports them as these numbers. */
-const NUMBERS: { readonly [word: string]: number } = { OFF: 0, ON: 1, NORMAL: 1, MEMORY: 2 };
+const NUMBERS: { readonly [word: string]: number } = { OFF: 0, RESET: 0, ON: 1, NORMAL: 1, MEMORY: 2 };
 
 /**
  * The pragmas for a file that is removed after a crash, and synced by its writer. `journal_mode = OFF` would have no

@@ -1,4 +1,5 @@
 import Database from 'better-sqlite3';
+import { setPragmas } from './pragmas.ts';
 
 /*
  * A database stores its schema as SQL text, which SQLite trusts. So one flipped bit there can hide a table, or change a
@@ -65,16 +66,16 @@ export function addNullColumn(db: Database.Database, tables: readonly string[], 
     String(one.prepare('SELECT sql FROM main.sqlite_schema WHERE name = ?').pluck().get(table));
   const model = new Database(':memory:');
   try {
-    db.unsafeMode(true).pragma('writable_schema = ON');
+    setPragmas(db.unsafeMode(true), 'writable_schema = ON');
     const save = db.prepare('UPDATE main.sqlite_schema SET sql = ? WHERE name = ?');
     for (const table of tables) {
       model.prepare(definitionIn(db, table)).run();
       model.exec(`ALTER TABLE ${table} ADD COLUMN ${column}`);
       save.run(definitionIn(model, table), table);
     }
-    db.pragma(`schema_version = ${Number(db.pragma('schema_version', { simple: true })) + 1}`);
+    setPragmas(db, `schema_version = ${Number(db.pragma('schema_version', { simple: true })) + 1}`);
   } finally {
-    db.pragma('writable_schema = RESET');
+    setPragmas(db, 'writable_schema = RESET');
     db.unsafeMode(false);
     model.close();
   }
