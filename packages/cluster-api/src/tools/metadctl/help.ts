@@ -10,6 +10,7 @@ const SUMMARIES: Readonly<Record<string, string>> = {
   list: 'List the keys directly below a path',
   find: 'Search keys and values for a string',
   watch: 'Print each change, or run a command after each change',
+  lock: 'Run a command while holding a lease',
   history: 'Show who changed what and when',
   undo: 'Revert a write',
   diff: 'Compare the data with an earlier version, a cluster or a file',
