@@ -1,8 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { get, type RequestListener, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sendPieces } from '../../../src/core/http/node-http.ts';
+import { scheduler } from '../../../src/core/scheduler.ts';
 import { writeMany } from '../../support/large-tree.ts';
 import { listening } from '../../support/listening.ts';
 import { settle, TestNode } from '../../support/test-node.ts';
@@ -51,8 +52,10 @@ describe('the pieces of a body', () => {
     expect(response).toMatchObject({ written: ['{', 'one', ',', 'two', '}'], isEnded: true });
   });
 
-  test('leave a turn of the event loop between two large pieces', async () => {
+  test('leave a turn of the event loop between two large pieces that use up their time', async () => {
     const response = new SlowResponse();
+    const clock = vi.spyOn(scheduler.clock, 'now').mockImplementation(() => 2 * response.written.length);
+    onTestFinished(() => clock.mockRestore());
     response.takes = true;
     sendPieces(response as unknown as ServerResponse, PIECES);
     expect(response.written).toEqual(['one']);

@@ -37,9 +37,10 @@ describe.each(TARGETS)('$what of a large tree', ({ target, minTurns }) => {
   const ask = (node: TestNode) => node.manage('GET', target, undefined, { headers: JSON_TYPE });
 
   test('leaves turns to other requests, and shows a single version', async () => {
+    // A second read on the same node would find the history indexed.
+    const before = await (await ask(await changedNode())).text();
     const node = await changedNode();
     const cursors = new Cursors(node);
-    const before = await (await ask(node)).text();
     let isDone = false;
     const answer = ask(node).finally(() => {
       isDone = true;
@@ -52,7 +53,7 @@ describe.each(TARGETS)('$what of a large tree', ({ target, minTurns }) => {
     }
     expect(turns).toBeGreaterThan(minTurns);
     expect(await (await answer).text()).toBe(before);
-    expect(cursors).toMatchObject({ opened: 2, open: 0 });
+    expect(cursors).toMatchObject({ opened: 1, open: 0 });
   });
 });
 

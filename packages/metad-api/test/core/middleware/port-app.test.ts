@@ -1,11 +1,12 @@
 import { createRoute } from '@hono/zod-openapi';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/wait-for.ts';
 import { ADMIN } from '../../../src/core/credentials/credential.ts';
 import { Observer } from '../../../src/core/http/observer.ts';
 import { Transfers } from '../../../src/core/http/transfers.ts';
 import { manageErrorFormat } from '../../../src/core/manage/base/common.ts';
 import { addRoute } from '../../../src/core/routing/add-route.ts';
+import { scheduler } from '../../../src/core/scheduler.ts';
 import { createPortApp, needs, nodeListener, respond } from '../../../src/internal.ts';
 import { listening } from '../../support/listening.ts';
 import { JSON_TYPE, TestNode } from '../../support/test-node.ts';
@@ -147,6 +148,9 @@ describe('a route', () => {
 
   test('whose stream is always ready lets other work run between its chunks', async () => {
     let [chunks, waiting, longestWait] = [0, 0, 0];
+    // Each chunk takes a millisecond.
+    const clock = vi.spyOn(scheduler.clock, 'now').mockImplementation(() => chunks);
+    onTestFinished(() => clock.mockRestore());
     const { ask } = await serve(
       () =>
         new ReadableStream({
