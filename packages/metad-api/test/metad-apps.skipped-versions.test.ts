@@ -69,3 +69,12 @@ test('a long poll with a skipped version returns while the skip is not published
   setTimeout(() => node.replica.publishHeldBack(), 20);
   expect(await (await poll).text()).toBe('kept');
 });
+
+test('the readers of a path never count as having a lost version', async () => {
+  const { node, kept, lost, writeOther } = await reverted();
+  await writeOther();
+  await node.json('/a');
+  const statusOf = async (version: number) =>
+    (await node.manage('GET', `/v1/delivery/a?version=${version}`)).status;
+  expect([await statusOf(kept), await statusOf(lost), await statusOf(NEXT)]).toEqual([200, 410, 200]);
+});

@@ -34,12 +34,6 @@ export interface HistoryScope {
   covers(change: HistoryChange): boolean;
 }
 
-export function findSkipped(view: StateView, version: Version): Problem | null {
-  if (!view.skippedVersions().has(version)) return null;
-  const message = `version ${version} is not available: it is from before a restore, or the cluster has skipped that number`;
-  return { reason: 'noLongerKept', message };
-}
-
 export function tooLargeToKeep(tooLarge: Version, version: Version): Problem {
   return {
     reason: 'noLongerKept',

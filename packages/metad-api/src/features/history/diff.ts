@@ -2,6 +2,7 @@ import { type Version, version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import { badParameter, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { cursorOf, nameIn } from '../../core/manage/base/common.ts';
+import { findSkipped } from '../../core/manage/base/skipped-version.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { firstIndexWhere } from '../../core/sort.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
@@ -9,7 +10,6 @@ import {
   ChangeList,
   costOf,
   erasedFrom,
-  findSkipped,
   type HistoryScope,
   isSameDocument,
   lengthOf,

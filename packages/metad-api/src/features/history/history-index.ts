@@ -1,6 +1,7 @@
 import { type HistoryChange, type Version, version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
+import { findSkipped } from '../../core/manage/base/skipped-version.ts';
 import { compareUtf8, firstIndexWhere, sorted } from '../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
@@ -8,7 +9,6 @@ import {
   type ChangedPath,
   charactersIn,
   entriesAfter,
-  findSkipped,
   isRepair,
   keyOf,
   noLongerKept,

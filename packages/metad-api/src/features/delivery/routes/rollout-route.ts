@@ -12,6 +12,7 @@ import {
   READ_QUERY,
   VERSION,
 } from '../../../core/manage/base/common.ts';
+import { findSkipped } from '../../../core/manage/base/skipped-version.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
@@ -277,11 +278,12 @@ function* report(
   return ok({ body, version: scan.version });
 }
 
-/** Returns a problem if the version does not exist yet, or if its changes are needed and have left the history. */
+/** Returns a problem if the version does not exist, or if its changes are needed and have left the history. */
 function findMissing({ view, version: newest }: Scan, { version, path }: RolloutQuery): Problem | null {
   if (version > newest)
     return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };
-  if (path !== null || view.effects().author(versionOf(version)) !== undefined) return null;
+  if (path !== null) return findSkipped(view, versionOf(version));
+  if (view.effects().author(versionOf(version)) !== undefined) return null;
   return {
     reason: 'noLongerKept',
     message: `the history has no version ${version}, so its changes are not known; specify the path that you wait for`,
