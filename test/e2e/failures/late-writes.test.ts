@@ -183,6 +183,8 @@ const WITHOUT_STORY = [
   'PUT /v1/enrollments/{address}',
   // It cannot be reversed: nothing makes a revoked invitation valid again.
   'DELETE /v1/cluster/invitations/{id}',
+  // Only a restore creates a hold, and that starts a new cluster.
+  'DELETE /v1/restore-hold',
   // A token is valid only once. See lease-routes.test.ts in metad-api.
   'POST /v1/leases/{path}',
   'DELETE /v1/leases/{path}',

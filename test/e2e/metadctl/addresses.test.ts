@@ -77,7 +77,7 @@ test('addresses that differ keep their own rules, until the operator makes them 
   expect(await must('host edit 10.0.1.2 --forbid /nodes/split/key')).toContain(
     'addresses of split have different mappings or rules',
   );
-  await must('host edit split --path name=/nodes/web/name');
+  await must('host edit split --path name=/nodes/web/name --expose');
   expect(await read('10.0.1.1', '/self/node/key')).toBe('key of split');
   expect(await read('10.0.1.2', '/self/node/key')).toBe(404);
   expect(await read('10.0.1.2', '/self/name')).toBe('web');
