@@ -61,7 +61,7 @@ test('a copy of the voter waits, even if it starts first, and cannot be moved wh
   );
   cluster.launch(1);
   await expectReplication(1, 'original');
-  expect((await cluster.post(COPY, '/moved', [[1, addr]])).status).toBe(200);
+  expect((await cluster.post(COPY, '/moved', [[1, addr]])).status).toBe(409);
   await expectHeld(COPY, 'node 1 is already running at');
   await cluster.discard(COPY);
 });

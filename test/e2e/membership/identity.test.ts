@@ -1,8 +1,9 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type ShownMembership, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 import { type ScriptProcess, spawnMetad } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
@@ -54,6 +55,10 @@ function words(id: number, changes: Readonly<Record<string, string>>): string[] 
   return cluster.args(id).map((word, index, all) => changes[all[index - 1] ?? ''] ?? word);
 }
 
+function hasPendingMove(dataDir: string): boolean {
+  return existsSync(join(dataDir, 'new-addresses.json'));
+}
+
 /** Expects writes and reads to work on every running node. */
 async function expectWhole(key: string): Promise<void> {
   await cluster.write(1, key, 'whole');
@@ -87,6 +92,13 @@ test('a copy of a running node is refused, and does not take its seat while it r
     409,
     expect.stringContaining(`node 2 is running twice, at ${addr} and at 127.0.0.1:${peers}`),
   ]);
+  const managePorts = [manage, ...cluster.ids.map((id) => cluster.node(id).ports.manage)];
+  const endpoints = managePorts.map((port) => `127.0.0.1:${port}`).join();
+  expect(await metadctl('member', 'move', `2=127.0.0.1:${peers}`, '--endpoints', endpoints)).toEqual({
+    code: 1,
+    output: expect.stringContaining(`node 2 is still running at ${addr}, so it was not moved`),
+  });
+  expect([copy, ...cluster.ids.map((id) => cluster.node(id).dataDir)].filter(hasPendingMove)).toEqual([]);
   await cluster.ready(2);
   await cluster.stop(2);
   await says(twin, /waits until a member reaches it at its recorded address/);
@@ -94,12 +106,23 @@ test('a copy of a running node is refused, and does not take its seat while it r
   await cluster.start(2);
   await twin.end('SIGTERM');
   expect(twin.log, 'it never joined the cluster').not.toMatch(/leads|caught up/);
+  expect(JSON.parse(readFileSync(join(copy, 'place.json'), 'utf8'))).toMatchObject({ isCopy: true });
   const { current_term, membership_config } = (await cluster.metrics(1)).Ok;
   expect({ current_term, membership_config }).toEqual({
     current_term: before.current_term,
     membership_config: before.membership_config,
   });
   await expectWhole('after/copy');
+});
+
+test('a pending move is canceled when the member returns to its recorded address', async () => {
+  const [unused] = await cluster.ports(1);
+  await cluster.stop(2);
+  expect((await cluster.post(3, '/moved', [[2, `127.0.0.1:${unused}`]])).status).toBe(200);
+  expect(hasPendingMove(cluster.node(3).dataDir)).toBe(true);
+  await cluster.start(2);
+  await waitUntil(() => !hasPendingMove(cluster.node(3).dataDir), 'the move to be canceled');
+  await expectWhole('after/cancel');
 });
 
 test('a membership with a wrong address, where another node listens', async () => {

@@ -170,7 +170,7 @@ export class Daemon {
   /** Starts peers and the consensus loop first, and serves clients last. */
   async #start(): Promise<void> {
     const parts = this.#parts;
-    const { tasks, store, reserve, node, router, clusterApi, transport } = parts;
+    const { tasks, store, reserve, node, clusterApi, transport } = parts;
     const { spareBytes, reserveBytes } = reserve.space;
     store.log.flagAsInUse();
     store.reserveLog(spareBytes - reserveBytes);
@@ -178,7 +178,7 @@ export class Daemon {
     transport.start();
     parts.dataChecks.start();
     node.start();
-    parts.moved.start(node, router);
+    parts.moved.start(parts);
     parts.diskWatch.start(tasks.untilDrain);
     parts.syncProbe.start(tasks.untilDrain);
     parts.slownessWatch.start(tasks.untilDrain);

@@ -33,7 +33,7 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
   readonly compare: (trusted: NodeId | null) => Promise<Result>;
   /** Accepts the new addresses of members that have moved. */
-  readonly moved: Pick<MovedMembers, 'accept' | 'isAt'>;
+  readonly moved: Pick<MovedMembers, 'accept' | 'findUnmoved' | 'isAt'>;
   /** Allows this node to bootstrap a cluster without some members. Returns null, or why that is not possible. */
   readonly allowFounding: (without: readonly NodeId[]) => string | null;
 }
@@ -55,8 +55,10 @@ export async function runNodeTask(
     case 'call':
       return execute(deps.router, task.call, signal);
     case 'moved': {
+      const [unmoved] = (await deps.moved.findUnmoved(new Map(task.addresses))).values();
       if (task.basedOn && !deps.moved.isAt(task.basedOn.index))
         return problemOf({ type: 'refused', error: { type: 'outdated' } });
+      if (unmoved !== undefined) return { reason: 'conflict', message: unmoved };
       const unknownNode = deps.moved.accept(new Map(task.addresses));
       if (unknownNode === null) return jsonAnswer({ Ok: null });
       return { reason: 'learnerNotFound', message: `node ${unknownNode} is not a member, or has no address` };

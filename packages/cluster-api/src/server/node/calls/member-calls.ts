@@ -106,14 +106,17 @@ export class MemberCalls {
    * fail that check. The change is one entry, because two members may have swapped addresses.
    */
   async #moveMembers(addresses: ReadonlyMap<NodeId, string>, change: PendingChange): Promise<CallOutcome> {
-    const { node, admissions, membershipPatienceTicks } = this.#options;
+    const { node, admissions, transport, identifyTimeoutMs, membershipPatienceTicks } = this.#options;
     if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
     const found = new Map<NodeId, string>();
     const refusals: CallError[] = [];
     const verify = async (id: NodeId, addr: string) => {
       const answer = await this.#identify(id, addr);
-      if ('refusal' in answer) refusals.push(answer.refusal);
-      else found.set(id, answer.found.addr);
+      if ('refusal' in answer) return void refusals.push(answer.refusal);
+      // An outdated copy may have gone into quarantine while this node waited for a response from the old address.
+      const latest = await transport.identify(addr, identifyTimeoutMs);
+      if (latest.type === 'identified') found.set(id, answer.found.addr);
+      else refusals.push({ type: 'unreachable', message: `node ${id} at ${addr}: ${latest.reason}` });
     };
     await Promise.all([...addresses].map(([id, addr]) => verify(id, readNodeAddress(addr) ?? addr)));
     const [refusal] = refusals;

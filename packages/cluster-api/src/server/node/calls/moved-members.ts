@@ -5,6 +5,7 @@ import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { assert, type Membership, type NodeId, nodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { z } from 'zod';
+import type { PeerTransport } from '../../peers/transport.ts';
 import { trustedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import type { CallRouter } from './call-router.ts';
@@ -12,11 +13,14 @@ import { problemOf } from './problem.ts';
 
 /** Time between two requests to the leader, in ticks. */
 const RETRY_TICKS = 20;
+const IDENTIFY_TIMEOUT_MS = 1_500;
 
-/** The node and its router, once they are running. */
+/** The parts of the node, once they are running. */
 interface Running {
   readonly node: Node;
   readonly router: Pick<CallRouter, 'execute'>;
+  readonly transport: Pick<PeerTransport, 'identify'>;
+  readonly self: { readonly current: { readonly cluster: string | null } };
 }
 
 /**
@@ -42,16 +46,43 @@ export class MovedMembers {
     return this.#addresses.locate(node, recorded);
   }
 
-  start(node: Node, router: Running['router']): void {
-    this.#running = { node, router };
+  start(running: Running): void {
+    const { node } = running;
+    this.#running = running;
     node.onMembership(() => this.#removeRecorded(node));
     this.#removeRecorded(node);
-    void this.#askLeader({ node, router });
+    void this.#askLeader(running);
   }
 
   /** Whether this node's membership is the one at this log index. The term does not matter, as there may be no leader. */
   isAt(index: number): boolean {
     return this.#running?.node.status().membership.logId.index === index;
+  }
+
+  /** Returns the members that still run at their recorded addresses, and not at these new ones, each with a message. */
+  async findUnmoved(addresses: ReadonlyMap<NodeId, string>): Promise<ReadonlyMap<NodeId, string>> {
+    assert(this.#running !== null, 'requests come only while the node is running');
+    const { node, transport, self } = this.#running;
+    const members = trustedNodes(node.status().membership.membership);
+    const unmoved = new Map<NodeId, string>();
+    const identify = async (addr: string) => {
+      const outcome = await transport.identify(addr, IDENTIFY_TIMEOUT_MS);
+      return outcome.type === 'identified' ? outcome.identity : null;
+    };
+    const check = async ([id, addr]: [NodeId, string]) => {
+      const recorded = members.get(id)?.addr ?? addr;
+      const member = recorded === addr ? null : await identify(recorded);
+      if (member?.node !== id || member.cluster !== self.current.cluster) return;
+      // One process may respond at both addresses.
+      if ((await identify(addr))?.run === member.run) return;
+      unmoved.set(
+        id,
+        `node ${id} is still running at ${recorded}, so it was not moved to ${addr}. To move the node, stop it at ${recorded} first. ` +
+          'If the other process is a copy, stop the copy and delete its data directory',
+      );
+    };
+    await Promise.all([...addresses].map(check));
+    return unmoved;
   }
 
   /**
@@ -81,6 +112,17 @@ export class MovedMembers {
     }
   }
 
+  /** Cancels the moves of members that are back at their recorded addresses. Their next restart would complete the moves. */
+  async #cancelUnmoved(): Promise<void> {
+    const checked = this.#addresses.pending;
+    for (const [id, reason] of await this.findUnmoved(checked)) {
+      if (this.given.get(id) !== checked.get(id)) continue;
+      this.given.delete(id);
+      this.#logger.warn(reason);
+      this.#addresses.remove(id);
+    }
+  }
+
   /** Sends one request at a time. Several nodes may ask for the same change; that does no harm. */
   async #askLeader({ node, router }: Running): Promise<void> {
     if (this.#isAsking) return;
@@ -95,6 +137,9 @@ export class MovedMembers {
         this.#logger.info({ answer }, 'asked the leader to record the new addresses of members');
       logged = answer;
       await node.until(() => addresses.pending.size === 0, RETRY_TICKS);
+      await this.#cancelUnmoved().catch((err: unknown) =>
+        this.#logger.warn({ err }, `a canceled move could not be removed from ${FILE}`),
+      );
     }
     this.#isAsking = false;
   }
@@ -139,6 +184,10 @@ export class NewAddresses {
     const others = this.#moves.filter(({ node }) => !addresses.has(node));
     const added = [...addresses].map(([node, to]) => ({ node, from: nodes.get(node)?.addr ?? to, to }));
     this.#save([...others, ...added.filter(({ from, to }) => from !== to)]);
+  }
+
+  remove(member: NodeId): void {
+    this.#save(this.#moves.filter(({ node }) => node !== member));
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { members } from '../../../common/values/values.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -72,7 +72,8 @@ async function tellEachNode(
   const told = nodes.filter((_, at) => outcomes[at]?.status === 'fulfilled');
   for (const { endpoint } of told) print(`sent the new addresses to ${new URL(endpoint).host}`);
   const failures = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
-  if (failures.length === nodes.length) throw failures[0];
+  if (failures.length === nodes.length)
+    throw failures.find((failure) => statusOf(failure) === 409) ?? failures[0];
   for (const failure of failures) warn(`could not send the new addresses to a node: ${reasonOf(failure)}`);
 }
 

@@ -75,6 +75,7 @@ function app(clusterToken: string | null = null, ...flags: string[]) {
     clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
     moved: {
       accept: (addresses) => [...addresses.keys()].find((node) => node > 3) ?? null,
+      findUnmoved: async () => new Map(),
       isAt: () => true,
     },
     status: () => ({ id: 1 }) as NodeStatus,

@@ -77,7 +77,7 @@ beforeEach(async () => {
     limits: limits(),
     currentConfig: () => settings,
     clusterToken: new ClusterToken([]),
-    moved: { accept: absent, isAt: absent },
+    moved: { accept: absent, findUnmoved: absent, isAt: absent },
     node: {
       readBarrier: absent,
       state: {
