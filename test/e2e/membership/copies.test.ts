@@ -68,7 +68,7 @@ test('a copy of the voter waits, even if it starts first, and cannot be moved wh
 
 test('a clone with the settings of the voter stops when it finds the voter, and then waits', async () => {
   await cluster.stop(1);
-  await cluster.clone(1, COPY);
+  const { addr } = await cluster.clone(1, COPY);
   const flags = ['--advertise_cluster', cluster.node(1).addr];
   await cluster.start(COPY, ...flags);
   await cluster.write(COPY, 'key', 'of the clone');
@@ -82,6 +82,7 @@ test('a clone with the settings of the voter stops when it finds the voter, and 
   await cluster.stop(1);
   cluster.launch(COPY, ...flags);
   await expectHeld(COPY, 'another process has run as node 1');
+  await expectHeld(COPY, `metadctl member move 1=${addr} `);
   await cluster.discard(COPY);
 });
 

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { formatAddress, isWildcard } from '../../../common/values/address.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { MovedMembers } from '../calls/moved-members.ts';
@@ -152,9 +153,12 @@ export class OwnPlace {
 
   #describe(cause: string): string {
     const { id } = this.#parts.node;
+    const { listenCluster } = this.#options.config;
+    const listen = isWildcard(listenCluster) ? `HOST:${listenCluster.port}` : formatAddress(listenCluster);
+    const here = this.file.advertisesOldAddress ? listen : this.#options.advertise;
     return (
       `this node takes no part in the cluster, because ${cause}. If this node is a copy, stop it and delete its data directory. ` +
-      `If node ${id} has moved here, stop its other process, and run metadctl member move ${id}=${this.#options.advertise} ` +
+      `If node ${id} has moved here, stop its other process, and run metadctl member move ${id}=${here} ` +
       '(list all moved nodes in a single command)'
     );
   }

@@ -52,6 +52,11 @@ export class PlaceFile {
     return this.#saved !== null && this.#saved.advertise !== this.#here.advertise;
   }
 
+  /** Whether the node listens elsewhere, but advertises its earlier address, for example from `initial_cluster`. */
+  get advertisesOldAddress(): boolean {
+    return this.#saved !== null && this.#saved.listen !== this.#here.listen && !this.hasNewAddress;
+  }
+
   /** Whether the node has the same addresses and the same machine as before. A machine may gain and lose interfaces. */
   get isUnchanged(): boolean {
     const macs = this.#saved?.macs ?? [];

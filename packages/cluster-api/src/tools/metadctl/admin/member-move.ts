@@ -1,3 +1,4 @@
+import type { ClusterStatus } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { members } from '../../../common/values/values.ts';
@@ -78,8 +79,13 @@ async function tellEachNode(
 }
 
 async function waitUntilRecorded(addresses: Addresses, { client, signal }: ManageSession): Promise<void> {
+  let status: ClusterStatus | undefined;
+  const advice = () =>
+    status?.current_leader
+      ? `Check that each moved node runs at its new address. The log of node ${status.id} has the leader's reason`
+      : 'If more nodes have moved, specify all new addresses, and list each node in --endpoints';
   await waitUntil(
-    () => client.cluster.status({ signal }),
+    async () => (status = await client.cluster.status({ signal })),
     ({ membership_config: { membership } }) =>
       [...addresses].every(([id, address]) => membership.nodes[id]?.addr === address)
         ? null
@@ -89,8 +95,7 @@ async function waitUntilRecorded(addresses: Addresses, { client, signal }: Manag
       patienceMs: PATIENCE_MS,
       giveUp: () =>
         new CommandError(
-          'no leader has recorded the addresses yet. The nodes continue to try. If more nodes have moved, specify all new addresses, ' +
-            'and list each node in --endpoints',
+          `no leader has recorded the addresses yet. The nodes continue to try. ${advice()}`,
           EXIT.unavailable,
         ),
     },
