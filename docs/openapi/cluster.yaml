@@ -157,6 +157,9 @@ components:
             - string
             - "null"
           description: "The id of the cluster. Null: the node has none yet"
+        run:
+          type: string
+          description: A random id of the node's process
         waits_for:
           type:
             - string

@@ -2935,6 +2935,9 @@ components:
             - string
             - "null"
           description: "The id of the cluster. Null: the node has none yet"
+        run:
+          type: string
+          description: A random id of the node's process
         waits_for:
           type:
             - string
@@ -3817,6 +3820,9 @@ components:
             - string
             - "null"
           description: "The id of the cluster. Null: the node has none yet"
+        run:
+          type: string
+          description: A random id of the node's process
         waits_for:
           type:
             - string

@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { metadctl, metadctlOk, metadctlWith } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 // Copies and moves of a sole voter, which needs no other node to lead, and of its learner. The tests build on each other.
@@ -12,6 +12,7 @@ const LEARNER = 2;
 const COPY = 11;
 const MOVED = 12;
 const FLAGS = ['--last_state_after', '200ms', '--drain_time', '0'];
+const PATIENT = { METADCTL_PROBE_MS: '20000' };
 
 const cluster = useCluster();
 const placeFile = (id: number) => join(cluster.node(id).dataDir, 'place.json');
@@ -43,7 +44,22 @@ test('the only member adopts a new address', async () => {
   const { addr } = await cluster.add(1, ...FLAGS);
   await cluster.start(1);
   await expect.poll(() => recorded(1)).toBe(addr);
+});
 
+test('a sole node and its copy fail the health check, but a node that is listed twice does not', async () => {
+  const health = (other: string) =>
+    metadctlWith(PATIENT, 'check', 'health', '--endpoints', `${cluster.endpoints(1)[1]},${other}`);
+  expect((await health(`localhost:${cluster.node(1).ports.manage}`)).output).not.toMatch(/FAILED +endpoints/);
+  const { ports } = await cluster.clone(1, COPY);
+  await cluster.start(COPY);
+  expect(await health(`127.0.0.1:${ports.manage}`)).toEqual({
+    code: 1,
+    output: expect.stringMatching(/FAILED +endpoints: node 1 is running more than once/),
+  });
+  await cluster.discard(COPY);
+});
+
+test('a learner finds the voter at the adopted address', async () => {
   await cluster.add(LEARNER, '--standby', ...FLAGS);
   cluster.launch(LEARNER);
   await cluster.listening(LEARNER);

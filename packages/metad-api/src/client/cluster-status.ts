@@ -49,6 +49,8 @@ export interface ClusterStatus {
   /** The id of the cluster. Null: the node has none yet. */
   readonly cluster: string | null;
   /** Why the node has no cluster yet, or takes no part in it because it may be a copy. */
+  /** A random id of the node's process. */
+  readonly run?: string | undefined;
   readonly waits_for: string | null;
   /** The version of the last erase in the node's state, and of the last one that has left its files. */
   readonly erased_version: number;

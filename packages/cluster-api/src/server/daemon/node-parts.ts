@@ -466,7 +466,7 @@ export class NodeParts {
       ...this.#options,
       node: this.node,
       store: this.store,
-      identity: () => this.self.current,
+      identity: () => this.#gate.identity(),
       router: this.router,
       trace: this.metrics.writeTrace,
       state: this.state,

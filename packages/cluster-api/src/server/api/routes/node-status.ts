@@ -33,7 +33,7 @@ export interface StatusParts {
   readonly node: Node;
   readonly store: Store;
   readonly state: StateDatabase;
-  readonly identity: () => NodeIdentity;
+  readonly identity: () => NodeIdentity & { readonly run?: string };
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'rewrites'>;
   readonly dataChecks: Pick<DataChecks, 'status' | 'comparisons' | 'survives'>;
@@ -73,12 +73,13 @@ export function statusOf(parts: StatusParts): NodeStatus {
   const status = node.status();
   const { membership } = status.membership;
   const links = linksOf(status, parts.transport);
-  const { cluster, instance } = parts.identity();
+  const { cluster, instance, run } = parts.identity();
   const { heartbeat, replication, ...raft } = raftMetricsOf(status, parts);
   return {
     ...raft,
     cluster,
     instance,
+    run,
     instances: nodesJson(membership.nodes, (record) => record.instance ?? null),
     links: Object.fromEntries(links),
     fault_tolerance: parts.conditions.faultTolerance(status),

@@ -160,6 +160,7 @@ const TYPED = {
     .nullable()
     .describe('The last log entry replicated to each member. Only the leader reports this field'),
   cluster: z.string().nullable().describe('The id of the cluster. Null: the node has none yet'),
+  run: z.string().optional().describe("A random id of the node's process"),
   waits_for: z
     .string()
     .nullable()

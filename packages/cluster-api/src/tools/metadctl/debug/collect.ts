@@ -9,7 +9,7 @@ const READ_TIMEOUT_MS = 10_000;
 /** metadctl redacts the status itself, so that the bundle has only the fields that are known to be safe. */
 const STATUS_FIELDS: Allowlist = {
   verbatim: [
-    ...['state', 'release', 'cluster', 'instance', 'addr', 'host', 'stuck_threads'],
+    ...['state', 'release', 'cluster', 'instance', 'run', 'addr', 'host', 'stuck_threads'],
     // `text` holds the digits of an integer that is too large for a JavaScript number.
     ...['kind', 'cause', 'verdict', 'result', 'time', 'text'],
   ],

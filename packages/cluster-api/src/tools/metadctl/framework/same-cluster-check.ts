@@ -95,9 +95,22 @@ export function findSplit(endpoints: readonly EndpointStatus[]): ClusterSplit | 
     status?.cluster ? [{ host, cluster: status.cluster }] : [],
   );
   const { size } = new Set(known.map(({ cluster }) => cluster));
-  if (size < 2) return null;
+  if (size < 2) return findLeadingCopy(endpoints);
   const list = known.map(({ host, cluster }) => `${host} is in ${cluster}`).join(', ');
   return { fault: `the endpoints belong to ${size} different clusters (${list})`, remedy: REMEDY };
+}
+
+/** A copy of a sole voter keeps the cluster id, but leads a cluster of its own. */
+function findLeadingCopy(endpoints: readonly EndpointStatus[]): ClusterSplit | null {
+  const leaders = endpoints.filter(({ status }) => status?.state === 'Leader');
+  for (const [id, same] of Map.groupBy(leaders, ({ status }) => status?.id)) {
+    if (new Set(same.map(({ status }) => status?.run)).size < 2) continue;
+    return {
+      fault: `node ${id} is running more than once, and each process accepts its own writes (${same.map(({ host }) => host).join(', ')})`,
+      remedy: 'keep the process whose data you need. Stop each copy, and remove it from --endpoints',
+    };
+  }
+  return null;
 }
 
 export function describeSplit({ fault, remedy }: ClusterSplit): string {
