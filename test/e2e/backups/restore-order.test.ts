@@ -69,3 +69,14 @@ test('a spare node among the endpoints does not stop status --wait', LONG_ONLY, 
   expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
   expect(waiting.log).toContain('node 6 is not a member');
 });
+
+test('status --wait waits while the nodes of a new cluster find each other', LONG_ONLY, async () => {
+  const initial = `7=${(await cluster.add(7)).addr},8=${(await cluster.add(8)).addr}`;
+  cluster.launch(7, '--initial_cluster', initial);
+  await cluster.listening(7);
+  const waiting = new ScriptProcess(METADCTL, ['status', '--wait', ...cluster.endpoints(7)], {});
+  const requests = /^metad_http_requests_total.*cluster\/members/m;
+  await waitUntil(async () => requests.test((await cluster.manage(7, 'GET', '/metrics')).text), 'a query');
+  cluster.launch(8, '--initial_cluster', initial);
+  expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
+});

@@ -20,13 +20,14 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
 
 /**
  * Like `readCluster`, but waits while only empty nodes respond, and another endpoint may be a member that is starting.
- * After a restore, the empty nodes are often up before the restored one.
+ * After a restore, the empty nodes are often up before the restored one. With `waitsForBootstrap`, it also waits if
+ * all endpoints are empty, because they may be about to form a cluster.
  */
-export async function readStartingCluster({
-  client,
-  signal,
-  probeEndpoints,
-}: ManageSession): Promise<ClusterView> {
+export async function readStartingCluster(
+  { client, signal, probeEndpoints }: ManageSession,
+  { waitsForBootstrap = false } = {},
+): Promise<ClusterView> {
+  const deadline = performance.now() + START_PATIENCE_MS;
   const read = async () => {
     const view = await readView(client.cluster, { signal });
     const awaited = view.members.length > 0 ? [] : (await probeEndpoints()).filter((one) => !isEmpty(one));
@@ -34,7 +35,11 @@ export async function readStartingCluster({
   };
   const { view } = await waitUntil(
     read,
-    ({ awaited }) => (awaited === '' ? null : `waiting for ${awaited}`),
+    ({ view, awaited }) => {
+      if (awaited !== '') return `waiting for ${awaited}`;
+      const mayForm = waitsForBootstrap && view.members.length === 0 && performance.now() < deadline;
+      return mayForm ? `waiting for node ${view.asked.id} to join a cluster` : null;
+    },
     {
       signal,
       patienceMs: START_PATIENCE_MS,

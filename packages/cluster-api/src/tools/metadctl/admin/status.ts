@@ -45,7 +45,8 @@ export function statusCommand(options: ProgramOptions): Command {
     )
     .action((flags: { wait?: true; ignore_absent?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
-        const read = async () => compareEndpoints(await readStartingCluster(session), session);
+        const read = async () =>
+          compareEndpoints(await readStartingCluster(session, { waitsForBootstrap: true }), session);
         const find = (view: EndpointsView) => findWaitReason(view, flags.ignore_absent ?? false);
         const awaited = flags.wait ? await waitUntil(read, explaining(withStandbys(find)), session) : null;
         for (const id of awaited?.standbys ?? []) {
