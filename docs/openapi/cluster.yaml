@@ -838,6 +838,7 @@ components:
         - heartbeat
         - replication
         - cluster
+        - run
         - waits_for
         - removed
         - left_behind

@@ -3616,6 +3616,7 @@ components:
         - heartbeat
         - replication
         - cluster
+        - run
         - waits_for
         - removed
         - left_behind

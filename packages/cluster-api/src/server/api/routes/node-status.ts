@@ -33,7 +33,7 @@ export interface StatusParts {
   readonly node: Node;
   readonly store: Store;
   readonly state: StateDatabase;
-  readonly identity: () => NodeIdentity & { readonly run?: string };
+  readonly identity: () => NodeIdentity & { readonly run: string };
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'rewrites'>;
   readonly dataChecks: Pick<DataChecks, 'status' | 'comparisons' | 'survives'>;

@@ -160,7 +160,7 @@ const TYPED = {
     .nullable()
     .describe('The last log entry replicated to each member. Only the leader reports this field'),
   cluster: z.string().nullable().describe('The id of the cluster. Null: the node has none yet'),
-  run: z.string().optional().describe("A random id of the node's process"),
+  run: z.string().describe("A random id of the node's process"),
   waits_for: z
     .string()
     .nullable()
@@ -373,6 +373,7 @@ export const MEMBER_STATUS = z
       purged: true,
       millis_since_quorum_ack: true,
       last_quorum_acked: true,
+      run: true,
       instance: true,
       instances: true,
     }).shape,

@@ -162,7 +162,7 @@ describe('metrics', () => {
           } as never,
           store: { log, state: store.state, snapshots: store.snapshots } as never,
           state,
-          identity: () => ({ node: nodeId(1), cluster: 'a cluster', instance: 'one' }),
+          identity: () => ({ node: nodeId(1), cluster: 'a cluster', instance: 'one', run: 'first' }),
           transport: { linkedPeer: () => null },
           maxFeatureLevel: 2,
           disk: { space: { freeBytes: 5000, isShort: true } as never },
