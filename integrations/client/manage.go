@@ -26,6 +26,7 @@ const (
 )
 
 var (
+	dotName   = regexp.MustCompile(`(^|/)\.\.?(/|$)`)
 	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
 	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
 	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty|hidden)=`)
@@ -137,6 +138,9 @@ func (m *Manage) Query(ctx context.Context, path string, query url.Values) (Answ
 // Write sends all its attempts with one idempotency key, so the cluster applies at most one of them. If it fails, nothing was
 // changed, unless the error is ErrUnknownOutcome.
 func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
+	if dotName.MatchString(write.Path) {
+		return Answer{}, fmt.Errorf(`the path %q has "." or ".." as a name; specify the path directly`, write.Path)
+	}
 	r := request{method: write.Method, path: write.Path, query: write.Query, header: m.header.Clone()}
 	r.header.Set("Idempotency-Key", rand.Text())
 	if write.IfAbsent {

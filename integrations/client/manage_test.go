@@ -241,3 +241,12 @@ func TestAStringThatIsNotUTF8IsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAWriteWithADotNameIsNotSent(t *testing.T) {
+	for _, path := range []string{"/v1/data/a/..", "/v1/data/a/../b", "/v1/data/a/."} {
+		_, err := new(Manage).Write(t.Context(), Write{Method: http.MethodDelete, Path: path})
+		if err == nil || !strings.Contains(err.Error(), "as a name") {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}

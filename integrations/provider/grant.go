@@ -72,6 +72,8 @@ func normalizeRules(value any, _ object) (any, error) {
 		switch {
 		case !strings.HasPrefix(written, "/"):
 			return nil, fmt.Errorf(`expected a path that starts with "/", not %q`, written)
+		case strings.Contains(written+"/", "/../") || strings.Contains(written+"/", "/./"):
+			return nil, fmt.Errorf(`expected a path without "." or ".." as a name, not %q`, written)
 		case mode != "allow" && mode != "forbid":
 			return nil, fmt.Errorf(`the rule for %q must be "allow" or "forbid"`, written)
 		case rules[clean] != nil:

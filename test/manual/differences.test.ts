@@ -133,6 +133,11 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await manage('PUT', '/v1/mapping/10.0.0.2/a', '"/nodes/owned"')).status).toBe(409);
     },
   ],
+  'a write with . or .. in a path: is rejected with 400': [
+    async () => {
+      expect((await manage('DELETE', '/v1/data/a/%2e%2e')).status).toBe(400);
+    },
+  ],
   'a write to /v1/mapping/10.0.0.0/24: is rejected with 400': [
     async () => expect((await manage('PUT', '/v1/mapping/10.0.0.0/24', '{"a":"/a"}')).status).toBe(400),
   ],

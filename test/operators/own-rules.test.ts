@@ -41,3 +41,11 @@ test('--reset-rules keeps a forbid rule, unless --remove-rule has it', async () 
   await site.must('host edit m --reset-rules --remove-rule /apps/b/key');
   expect(await (await site.node.manage('GET', '/v1/hosts/m')).json()).toMatchObject({ rules: null });
 });
+
+test.for(['delete /apps/a/.. --yes', 'put /apps/a/../c 1', `host add m ${ADDRESS} --allow /apps/a/..`])(
+  '%s is refused',
+  async (line) => {
+    const { site } = await openSite();
+    expect(await site.run(line)).toMatchObject({ code: 2, output: expect.stringContaining('without ".."') });
+  },
+);

@@ -82,6 +82,7 @@ export {
 export * from './commands/mac-address.ts';
 export {
   canonicalPath,
+  hasDotName,
   isAtOrBelow,
   joinPath,
   listMayReplace,

@@ -15,6 +15,11 @@ export function canonicalPath(path: string): string {
   return `/${segments.join('/')}`;
 }
 
+/** Whether a path has the name `.` or `..`. Writes refuse it, because resolving it would select another path. */
+export function hasDotName(path: string): boolean {
+  return /(?:^|\/)\.\.?(?:\/|$)/.test(path);
+}
+
 export function isCanonicalPath(path: string): boolean {
   return isSurelyCanonical(path) || canonicalPath(path) === path;
 }

@@ -1,4 +1,4 @@
-import { canonicalPath, segmentsOf } from '@metad/kv-store/internal';
+import { canonicalPath, hasDotName, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, type Problem, refuse } from './problem.ts';
 
 /** A parsed request target: the path and the query of the request line. */
@@ -33,6 +33,15 @@ export function splitTarget(target: string): Checked<Target> {
     return refuse(badRequest('the path contains an invalid percent-encoding; write "%" as "%25"'));
   }
   return ok({ path, query: mark < 0 ? null : new URLSearchParams(origin.slice(mark + 1)) });
+}
+
+export const DOT_NAME = badRequest(
+  'a path in a write must not have "." or ".." as a name; specify the path directly',
+);
+
+/** Refuses the target of a write if it has the name `.` or `..`, in any encoding. */
+export function findDotName(target: string): Problem | null {
+  return /^[^?]*?(?:^|\/|%2f)(?:\.|%2e){1,2}(?:[/?]|%2f|$)/i.test(target) ? DOT_NAME : null;
 }
 
 /** Returns a problem if the path exceeds a limit, else null. */
@@ -96,10 +105,11 @@ export function findWrittenExcess(written: string, limits: PathLimits): Problem 
   return isTooLong ? badRequest(describePathExcess('tooLong', limits)) : null;
 }
 
-/** Makes a path from a body canonical, and checks its limits. */
+/** Makes a path from the body of a write canonical, and checks its limits. */
 export function readPath(written: string, limits: PathLimits): Checked<string> {
   const problem = findWrittenExcess(written, limits);
   if (problem !== null) return refuse(problem);
+  if (hasDotName(written)) return refuse(DOT_NAME);
   const path = canonicalPath(written.toWellFormed());
   const excess = findPathExcess(path, limits);
   return excess === null ? ok(path) : refuse(badRequest(describePathExcess(excess, limits)));

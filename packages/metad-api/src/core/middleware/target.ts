@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store/internal';
 import { allows } from '../credentials/credential.ts';
 import { badParameter, badRequest, type Problem } from '../http/problem.ts';
-import { findPathProblem, splitTarget } from '../http/target.ts';
+import { findDotName, findPathProblem, splitTarget } from '../http/target.ts';
 import { quote } from '../render/quote.ts';
 import type { Endpoint, PortContext } from '../routing/context.ts';
 import type { Endpoints } from '../routing/endpoints.ts';
@@ -33,6 +33,7 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   return (
     findPathProblem(below, c.get('port').limits) ??
     findEscape(sent, endpoint, endpoints) ??
+    (['GET', 'HEAD'].includes(c.req.method) || endpoint.need === null ? null : findDotName(sent)) ??
     checkParameters(c, query, endpoints) ??
     findIgnoredBody(c, endpoint) ??
     findIgnoredLease(c, endpoint)

@@ -12,7 +12,13 @@ import type { HostPatch } from '../../client/managed-hosts.ts';
 import { allows } from '../../core/credentials/credential.ts';
 import { atItem, badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { readRange } from '../../core/http/range.ts';
-import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../../core/http/target.ts';
+import {
+  findDotName,
+  findPathProblem,
+  findWrittenExcess,
+  readPath,
+  splitTarget,
+} from '../../core/http/target.ts';
 import { type ManageParts, WRITE_QUERY } from '../../core/manage/base/common.ts';
 import { notAnAddress } from '../../core/manage/commands/named-network.ts';
 import { deleteRules, setRules } from '../../core/manage/commands/rule-commands.ts';
@@ -243,6 +249,8 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   const tooLong = findWrittenExcess(written, context);
   if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
   if (context.size.steps.shouldYieldAfter(1, written.length)) yield;
+  const dotName = findDotName(written);
+  if (dotName !== null) return refuse(dotName);
   const target = splitTarget(written);
   if (target.type === 'problem') return target;
   const { path, query } = target.value;

@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, ROOT, type StateView } from '@metad/kv-store/internal';
+import { canonicalPath, hasDotName, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type {
   CreatedCredentialBody,
@@ -20,7 +20,7 @@ import { type CredentialSetting, credentialsIn } from '../../core/credentials/st
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { readExpiry } from '../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
-import { findPathProblem, findWrittenExcess } from '../../core/http/target.ts';
+import { DOT_NAME, findPathProblem, findWrittenExcess } from '../../core/http/target.ts';
 import {
   answerDocument,
   documentAnswer,
@@ -263,6 +263,7 @@ function readCredential(
     for (const written of given === true ? [] : given) {
       const excess = findWrittenExcess(written, settings);
       if (excess !== null) return refuse(excess);
+      if (hasDotName(written)) return refuse(DOT_NAME);
     }
     const paths = given === true ? [ROOT] : given.map((written) => canonicalPath(written.toWellFormed()));
     for (const one of paths) {

@@ -232,7 +232,7 @@ describe('the manage API over a connection', () => {
   test('reads the path as it stands on the request line, and needs no name of a host', async () => {
     const node = new TestNode();
     const port = await serve(node.apps.manage.listener);
-    expect((await send(port, 'PUT', '//v1/x/../data/a%20b%2Fc\\d', {}, '"1"')).status).toBe(200);
+    expect((await send(port, 'PUT', '//v1//data/a%20b%2Fc\\d', {}, '"1"')).status).toBe(200);
     const tree = await send(port, 'GET', '/v1/data', { accept: 'application/json' });
     expect(JSON.parse(tree.text)).toEqual({ 'a b': { 'c\\d': '1' } });
     const socket = connect(port, '127.0.0.1');

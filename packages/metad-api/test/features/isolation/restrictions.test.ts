@@ -74,7 +74,6 @@ test('the grant of a next address is checked like a mapping, and needs admin for
 test.for([
   [{ mapping: { peer: '/nodes/db' } }, true],
   [{ mapping: { all: '/' } }, true],
-  [{ mapping: { all: '/a/..' } }, true],
   [{ mapping: { all: ['/a', '//'] } }, true],
   [{ rules: [{ path: '/', mode: 1 }] }, true],
   [{ rules: [{ path: '/*/db/key', mode: 1 }] }, true],

@@ -1,4 +1,4 @@
-import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
+import { canonicalPath, hasDotName, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
 import { findUncovered } from '../../shared/hidden-values.ts';
 import { deletionOf, differencesOf } from '../../shared/values.ts';
@@ -240,6 +240,7 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
   const [refused, setRefused] = useState<{ path: string; fault: string } | null>(null);
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
   const begin = async () => {
+    if (hasDotName(name.trim())) throw new Error('A name cannot be "." or ".."');
     const content = await readContent(client, path, { consistency: 'local' });
     if (content.values.size > 0) throw new Error('This name exists. Choose another name, or edit that path');
     setDraft(draft ?? draftOf(content));

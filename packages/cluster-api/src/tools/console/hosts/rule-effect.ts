@@ -1,5 +1,5 @@
 import { ALLOW, profilePathOf } from '@metad/kv-store/internal/host-model';
-import { isAtOrBelow } from '@metad/kv-store/internal/path';
+import { hasDotName, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule, MetadManageClient } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
 import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rules.ts';
@@ -18,6 +18,7 @@ const MAX_BRANCHES = 20;
 /** Returns why a typed path is not suitable for a rule, or null. */
 export function findRulePathFault(path: string): string | null {
   if (!path.startsWith('/')) return 'A path must start with /.';
+  if (hasDotName(path)) return 'A name cannot be "." or "..".';
   if (!isAtOrBelow(path, '/self')) return findLengthError(path, MAX_PATH_CHARACTERS);
   return 'Rules apply to the data, not to /self. Enter the path to which the mapping leads, such as /nodes/NAME/key for /self/node/key.';
 }

@@ -1,6 +1,6 @@
 import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { collect, parseNetwork } from '../framework/argument-parsers.ts';
+import { collect, parseNetwork, parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { EXPOSE } from '../hosts/grant-flags.ts';
@@ -174,8 +174,7 @@ function parseFile(text: string): string {
 /** Parses a value of `--prune`: a path of the data, or the name of a network. */
 function parseScope(text: string): string {
   if (text.includes('*')) throw new InvalidArgumentError('Expected a path without *.');
-  if (text.split('/').includes('..')) throw new InvalidArgumentError('Expected a path without "..".');
-  return text.startsWith('/') ? canonicalPath(text) : parseNetwork(text);
+  return text.startsWith('/') ? parseWrittenPath(text) : parseNetwork(text);
 }
 
 function parseExclusion(text: string): string {

@@ -1,7 +1,7 @@
-import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { Leaves } from '../../shared/files/leaves.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
+import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
@@ -105,7 +105,7 @@ export function deleteCommand(options: ProgramOptions): Command {
 
 /** Refuses an empty path, because an unset variable in a script must not mean all data. */
 function parsePath(path: string): string {
-  if (path !== '') return canonicalPath(path);
+  if (path !== '') return parseWrittenPath(path);
   throw new InvalidArgumentError('Expected a path, such as /nodes/web-1, or / for all data.');
 }
 

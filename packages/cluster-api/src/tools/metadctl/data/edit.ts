@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { canonicalPath } from '@metad/kv-store/internal';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 import { valuesAt } from '../../shared/values.ts';
+import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
 import { type ProgramOptions, withClient } from '../framework/manage-command.ts';
@@ -19,7 +19,7 @@ import { planChanges } from './data-changes.ts';
 /** `edit`: changes a value or a branch in the user's editor. */
 export function editCommand(options: ProgramOptions): Command {
   return writeCommand('edit', 'Change a value, or everything below a path, in $EDITOR.')
-    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', (path) => canonicalPath(path))
+    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', parseWrittenPath)
     .action((path: string, flags: WriteFlags, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal } = session;

@@ -2,11 +2,11 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { extname } from 'node:path';
-import { canonicalPath } from '@metad/kv-store/internal';
 import type { HeldLease } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
@@ -45,7 +45,7 @@ export function lockCommand(options: ProgramOptions): Command {
     'lock',
     'Run a command while holding a lease, so that only one machine runs it at a time.',
   )
-    .argument('<name>', 'Name of the lease, a path such as /locks/backup', (name) => canonicalPath(name))
+    .argument('<name>', 'Name of the lease, a path such as /locks/backup', parseWrittenPath)
     .argument('<command...>', 'Program and arguments to run. Put -- before the program name')
     .addOption(
       new Option('--ttl <time>', 'How long the lease lasts without a renewal, from 1s to 24h')

@@ -1,4 +1,4 @@
-import { canonicalPath, ROOT } from '@metad/kv-store/internal';
+import { ROOT } from '@metad/kv-store/internal';
 import {
   ALLOW,
   BOOT_FILES,
@@ -20,6 +20,7 @@ import {
   parseNetwork,
   parseProfileName,
   parseRange,
+  parseWrittenPath,
 } from '../framework/argument-parsers.ts';
 import { bootFileNamed } from '../framework/boot-files.ts';
 import { bootFolderOf, CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
@@ -210,7 +211,7 @@ function readRules(part: Parsed): AccessRule[] | null {
   if (part.tree === '') return null;
   const rules = new Map<string, AccessRule>();
   for (const [at, { path: written, mode }] of check(RULES, part).entries()) {
-    const path = canonicalPath(written);
+    const path = parseName(parseWrittenPath, written, () => part.where([at]));
     if (rules.has(path)) throw new FileError(`${part.where([at])}: ${path} has two rules; keep one`);
     rules.set(path, { path, mode });
   }

@@ -1,11 +1,17 @@
 import { isIP } from 'node:net';
 import { HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import { canonicalPath, hasDotName } from '@metad/kv-store/internal/path';
 import { clientInAnySpelling, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
 
 // Parsers for the host names, addresses, networks and ranges in arguments and files. They return the spelling that the
 // cluster stores.
+
+export function parseWrittenPath(text: string): string {
+  if (hasDotName(text)) throw new InvalidArgumentError('Expected a path without ".." or "." as a name.');
+  return canonicalPath(text);
+}
 
 export function isHostName(text: string): boolean {
   return HOST_NAME.test(text) && isIP(text) === 0;

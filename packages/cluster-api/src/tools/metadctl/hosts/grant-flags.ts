@@ -1,6 +1,6 @@
-import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
+import { parseWrittenPath } from '../framework/argument-parsers.ts';
 
 export const REMOVE_RULE = [
   '--remove_rule <path>',
@@ -36,7 +36,7 @@ export function addGrantOptions(command: Command): Command {
 }
 
 function collectPaths(path: string, others: readonly string[] = []): string[] {
-  if (path.startsWith('/')) return [...others, canonicalPath(path)];
+  if (path.startsWith('/')) return [...others, parseWrittenPath(path)];
   throw new InvalidArgumentError('Expected a path, such as /roles/web.');
 }
 

@@ -1,4 +1,4 @@
-import { canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { canonicalPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
 import { FileError } from '../../../common/files/file-error.ts';
 import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
 
@@ -35,10 +35,8 @@ export class Leaves {
       for (const [key, child] of Object.entries(part)) {
         keys.push(key);
         // As in the API, a key may be a relative path.
-        const below = canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`);
-        if (!isAtOrBelow(below, base))
-          fail(`the key ${JSON.stringify(key)} refers to a path outside ${base}`);
-        visit(below, child);
+        if (key.split('/').includes('..')) fail(`the key ${JSON.stringify(key)} has ".." as a name`);
+        visit(canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`), child);
         keys.pop();
       }
     };

@@ -124,7 +124,7 @@ test.each([
   ['a.json', '{"":"x",\n"b":"y"}', /:2: \/p can't have both a value and values below it/],
   ['a.yaml', 'mounts:\n  /: sda1\n  /var: sdb1\n', /:3: \/p\/mounts can't have both a value and/],
   ['a.yaml', 'a: {b: 1}\na/b: 2\n', /:2: \/p\/a\/b is assigned two values/],
-  ['a.yaml', '../x: 1\n', /:1: the key "..\/x" refers to a path outside \/p/],
+  ['a.yaml', '../x: 1\n', /:1: the key "..\/x" has ".." as a name/],
   ['a.yaml', 'a: {{ base }}\n', /:1: a key must be text; fill in a template/],
   ['a.yaml', 'a: 1\n---\nb: 2\n', /:3: a second document/],
   ['a.yaml', 'a: [\n  1\n]\nb: {\n  c: 1\n}\nb/c: 2\n', /:7: \/p\/b\/c is assigned two values/],

@@ -28,7 +28,7 @@ export function dataTree(limits: LeafLimits): TreeKind {
  *
  * - Scalars become strings. Arrays become branches with the names `0`, `1`, …
  * - Empty objects and arrays have no leaves.
- * - A key may be a relative path, such as `a/b` or `../c`, but must not lead above `base`.
+ * - A key may be a relative path, such as `a/b`, but must not have the name `..`.
  * - An empty key at the top level is ignored. Deeper in the document it stands for the object that contains it.
  */
 export function* flatten(
@@ -96,9 +96,7 @@ class Flattener {
       if (this.#size.steps.shouldYieldAfter(0, key.length)) yield;
       const path = resolveKey(below, key);
       if (path === null)
-        return badRequest(
-          `the key ${JSON.stringify(key)} uses ".." to point outside the path that is being written; write to a parent path instead`,
-        );
+        return badRequest(`the key ${JSON.stringify(key)} has ".." as a name; specify the path directly`);
       const problem = yield* this.add(object[rawKey] ?? null, path);
       if (problem !== null) return problem;
     }
@@ -127,18 +125,11 @@ class Flattener {
   }
 }
 
-/** Appends a key, which may be a relative path. Returns null if it leads above the base. */
+/** Appends a key, which may be a relative path. Returns null if it has the name `..`. */
 function resolveKey(below: string, key: string): string | null {
   if (!key.includes('/') && key !== '' && key !== '.' && key !== '..') return `${below}/${key}`;
-  const resolved = below.split('/').slice(1);
-  for (const segment of key.split('/')) {
-    if (segment === '..') {
-      if (resolved.pop() === undefined) return null;
-    } else if (segment !== '' && segment !== '.') {
-      resolved.push(segment);
-    }
-  }
-  return ['', ...resolved].join('/');
+  const names = key.split('/').filter((name) => name !== '' && name !== '.');
+  return names.includes('..') ? null : [below, ...names].join('/');
 }
 
 /** Returns null for a number outside the range of a double. */

@@ -1,5 +1,12 @@
 import type { AccessRule, Leaf, Operations, Precondition } from '@metad/kv-store';
-import { canonicalPath, parentOf, type StateView, segmentsOf, targetsOf } from '@metad/kv-store/internal';
+import {
+  canonicalPath,
+  hasDotName,
+  parentOf,
+  type StateView,
+  segmentsOf,
+  targetsOf,
+} from '@metad/kv-store/internal';
 import { FORBID } from '@metad/kv-store/internal/host-model';
 import { atItem, badRequest, type Problem } from '../../http/problem.ts';
 import { splitTarget } from '../../http/target.ts';
@@ -9,7 +16,7 @@ import { SELF } from '../../view/mapping.ts';
 
 // A URL is percent-decoded, but the path of a rule, a mapping target or a condition is taken literally. If such a path
 // looks like a URL or a pattern, or has a stray space, it probably matches nothing: the rule forbids nothing, and the
-// condition `absent` always holds. Any text is a valid name, so the path is accepted if that name is really in use.
+// condition `absent` always holds. A name may have any character, so the path is accepted if that name is in use.
 
 /** A path that is probably misspelled. */
 export interface Suspect {
@@ -24,6 +31,8 @@ type Use = 'allow' | 'forbid' | 'target' | 'condition';
 
 /** Rules out most paths quickly, because every registration of a host passes here. */
 const MAYBE_SUSPECT = /[%*\s]|\/(?:self|v1)\b/;
+/** The stem of a path that no data can justify. */
+const NO_STEM = '/..';
 const ESCAPE = /%[\da-f]{2}/i;
 const ROUTE = /^\/v1\/(?:data|mapping)(?=\/|$)/;
 
@@ -37,6 +46,8 @@ function causeIn(name: string, use: Use): string | null {
 }
 
 export function findSuspect(written: string, use: Use): Suspect | null {
+  if (hasDotName(written))
+    return { path: written, stem: NO_STEM, cause: 'has "." or ".." as a name; specify the path directly' };
   if (!MAYBE_SUSPECT.test(written)) return null;
   const path = canonicalPath(written);
   const names = segmentsOf(path);
@@ -68,6 +79,7 @@ export function describeSuspect({ path, cause }: Suspect): string {
 }
 
 export function refusalOf(suspect: Suspect): Problem {
+  if (suspect.stem === NO_STEM) return badRequest(describeSuspect(suspect));
   return badRequest(
     `${describeSuspect(suspect)} (to keep the path as it is, write data there first, or use a batch with "literal": true)`,
   );

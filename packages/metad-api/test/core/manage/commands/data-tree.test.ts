@@ -30,7 +30,7 @@ describe('a JSON document as leaves', () => {
       '{"a/b/c":"1","/lead":"3","trail/":"4","x":{"y//z":"5"}}',
       { 'a/b/c': '1', lead: '3', trail: '4', 'x/y/z': '5' },
     ],
-    ['{"./a":"1","x/../b":"2","d":{"../e":"3"}}', { a: '1', b: '2', e: '3' }],
+    ['{"./a":"1","..b":"2"}', { a: '1', '..b': '2' }],
     ['{"":"skipped","a":{"":"named"}}', { a: 'named' }],
     ['{"k":"first","k":"second"}', { k: 'second' }],
     ['{"a":{"x":"1"},"a":{"y":"2"}}', { 'a/y': '2' }],
@@ -62,8 +62,8 @@ describe('a document is refused', () => {
     ["{'a':'2'}", /^invalid json/],
     ['{"a":"2",}', /^invalid json/],
     ['{"a":1e999}', /^invalid json/],
-    ['{"../../x":"1"}', /outside the path/],
-    ['{"a":{"../../x":"1"}}', /outside the path/],
+    ['{"../../x":"1"}', /".." as a name/],
+    ['{"a":{"b/../x":"1"}}', /".." as a name/],
     [`{"${'a/'.repeat(70)}b":"1"}`, /deeper than 64/],
     [`{"${'x'.repeat(2050)}":"1"}`, /longer than 2048 bytes/],
     [`${'{"":'.repeat(100)}1${'}'.repeat(100)}`, null],
@@ -95,7 +95,7 @@ describe('a document is refused', () => {
   });
 
   test("the root can't have a value", () => {
-    for (const text of ['"x"', '7', '{"a":{"..":"x"}}']) {
+    for (const text of ['"x"', '7', '{".":"x"}']) {
       expect(flattenText(text, '/')).toMatchObject({
         reason: 'badRequest',
         message: expect.stringContaining('root'),

@@ -13,7 +13,8 @@ test.for([
   ['/teams/a%40b', 'percent-encoded'],
   ['/v1/data/nodes', 'leave out /v1/data'],
   ['', 'the path is empty'],
-  ['.', 'the path is empty'],
+  ['.', 'as a name'],
+  ['/a/../b', 'as a name'],
 ] as const)('every route refuses a rule that forbids %j', async ([path, cause]) => {
   const [port, rules] = [ManagePort.open(), forbidding(path)];
   const batch = {
@@ -30,6 +31,23 @@ test.for([
     expect(await port.refusal(line, body), line).toContain(cause);
   for (const line of ['POST /v1/batch', 'POST /v1/batch-preview'])
     expect(await port.refusal(line, batch)).toMatch(/^do\[1\]: /);
+});
+
+test.for(['..', '.', '%2e%2E', 'b%2F..%2Fc', '../c'])('no write resolves the name %s', async (name) => {
+  const port = ManagePort.open();
+  await port.must('PUT /v1/data', { a: { b: '1', '...': '2' }, c: '3' });
+  const [target, path] = [`/v1/data/a/${name}`, `/a/${decodeURIComponent(name)}`];
+  for (const [line, body] of [
+    [`DELETE ${target}`, undefined],
+    [`POST ${target}?pretty`, { d: '4' }],
+    ['POST /v1/batch', { do: [{ delete: target }] }],
+    ['POST /v1/batch', { if: [{ path, absent: true }], do: [{ delete: '/v1/data/c' }] }],
+    ['PUT /v1/mapping/::1', { key: path }],
+  ] as const)
+    expect(await port.refusal(line, body), line).toContain('as a name');
+  await expect(port.withScopes({ write: [path] })).rejects.toThrow('as a name');
+  await port.must('DELETE /v1/data/a/...?subs=..');
+  expect(await port.get('/v1/data/a/..')).toEqual({ a: { b: '1', '...': '2' }, c: '3' });
 });
 
 test('a mapping with a pattern, or with a prefix length in its URL, is refused', async () => {
