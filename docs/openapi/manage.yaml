@@ -102,6 +102,7 @@ components:
           description: 1 allows reading the path; 0, null or an omitted mode forbids it
       required:
         - path
+      additionalProperties: false
     NamePage:
       type: object
       properties:

@@ -138,6 +138,12 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await manage('DELETE', '/v1/data/a/%2e%2e')).status).toBe(400);
     },
   ],
+  'a rule with an unknown field, or a repeated key in rules or mappings: is rejected with 400': [
+    async () => {
+      for (const body of ['{"::1":[{"path":"/a","except":"b"}]}', '{"::1":[],"::1":[]}'])
+        expect((await manage('PUT', '/v1/rule', body)).status).toBe(400);
+    },
+  ],
   'a write to /v1/mapping/10.0.0.0/24: is rejected with 400': [
     async () => expect((await manage('PUT', '/v1/mapping/10.0.0.0/24', '{"a":"/a"}')).status).toBe(400),
   ],

@@ -2,11 +2,13 @@ import { type Problem, shedWrite } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
 import type { PortContext } from '../routing/context.ts';
 import type { JsonValue } from '../routing/json-body.ts';
-import { measureShape, type Shape, shapeLimits } from '../routing/json-shape.ts';
+import { checkUniqueKeys, measureShape, type Shape, shapeLimits } from '../routing/json-shape.ts';
 import { parseInSteps } from '../routing/large-json.ts';
 import { inTurns } from '../scheduler.ts';
 
 const JSON_TYPE = 'application/json';
+/** In the bodies of these routes, a repeated key could drop a restriction or a condition. */
+const UNIQUE_KEYS = /^\/v1\/(?:batch|credentials|hosts|mapping|networks|profiles|ranges|rule)\b/;
 const NO_BODY = Promise.resolve('');
 const NO_MEMORY = shedWrite('this node has too many large writes in progress');
 
@@ -24,7 +26,7 @@ const BYTES_PER_CHARACTER = 5;
  * parsing in steps. A body can take long to arrive, so the sender's rights are checked again at the end.
  */
 export async function takeBody(c: PortContext): Promise<Problem | null> {
-  const { declared, miss } = c.get('endpoint');
+  const { declared, miss, basePath } = c.get('endpoint');
   const body = declared?.request?.body;
   const expectsBody = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
   if (miss !== undefined || !expectsBody) {
@@ -54,6 +56,8 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
     c.set('endTurn', endTurn);
     const json = await inTurns(parseInSteps(sent));
     if (json.type === 'problem') return json.problem;
+    const keys = UNIQUE_KEYS.test(basePath) ? await inTurns(checkUniqueKeys(sent)) : null;
+    if (keys?.type === 'problem') return keys.problem;
     c.req.addValidatedData('json', json.value as object);
     if (!c.get('isPlain')) offerToHono(c, json.value);
   }

@@ -1,4 +1,5 @@
 import { badRequest, type Checked, ok, type Refused, refuse, tooLarge } from '../http/problem.ts';
+import { quote } from '../render/quote.ts';
 import { DEFAULT_METAD_SETTINGS } from '../settings.ts';
 import { MAX_STEP_CHARACTERS, type Steps } from '../steps.ts';
 
@@ -77,6 +78,29 @@ export function* measureShape(
   return ok({ values: values + branches, pathCharacters });
 }
 
+/** Refuses a key that occurs twice in one object of a valid JSON text. The parser would drop the first value. */
+export function* checkUniqueKeys(text: string): Steps<Checked<null>> {
+  const objects: Set<string>[] = [];
+  for (let i = 0, start = 0, end = 0, stepEnd = MAX_STEP_CHARACTERS; i < text.length; i += 1) {
+    const character = text.charCodeAt(i);
+    if (character === QUOTE) {
+      start = i + 1;
+      end = i = endOfString(text, start);
+    } else if (character === COLON) {
+      const written = text.slice(start, end);
+      const key: string = written.includes('\\') ? JSON.parse(`"${written}"`) : written;
+      if (objects.at(-1)?.has(key))
+        return refuse(badRequest(`the key ${quote(key)} occurs twice in one object; keep one`));
+      objects.at(-1)?.add(key);
+    } else if (character === OPEN_BRACE) objects.push(new Set());
+    else if (character === CLOSE_BRACE) objects.pop();
+    if (i < stepEnd) continue;
+    stepEnd = i + MAX_STEP_CHARACTERS;
+    yield;
+  }
+  return ok(null);
+}
+
 function tooMany(fault: string): Refused {
   return refuse(tooLarge(`${fault}; send several requests`));
 }
@@ -96,6 +120,7 @@ export function endOfString(text: string, start: number): number {
 
 const QUOTE = 0x22;
 const COMMA = 0x2c;
+const COLON = 0x3a;
 const BACKSLASH = 0x5c;
 const OPEN_BRACKET = 0x5b;
 const CLOSE_BRACKET = 0x5d;

@@ -205,7 +205,7 @@ describe('rules', () => {
   test('are set per client, read for some or all clients, and deleted only for named clients', async () => {
     const node = new TestNode();
     await node.write('POST', '/v1/rule', {
-      '10.1.0.1': [{ path: 'a//b/', mode: 1, more: true }],
+      '10.1.0.1': [{ path: 'a//b/', mode: 1 }],
       '10.1.0.2': [{ path: '/x' }, { path: '/y', mode: null }],
       '::1': null,
     });

@@ -72,3 +72,20 @@ test('a write that is invalid gives its memory back', async () => {
   await put('/a', ones(3000));
   expect(proposals()).toBe(1);
 });
+
+test.for([
+  ['PUT', '/v1/rule', '{"::1":[{"path":"/a","mode":0,"m\\u006fde":1}]}', 'occurs twice'],
+  ['PUT', '/v1/rule', '{"::1":[{"path":"/a:{"}],"::1" :[]}', 'occurs twice'],
+  [
+    'POST',
+    '/v1/batch',
+    '{"if":[{"path":"/a","present":true}],"if":[],"do":[{"delete":"/v1/data"}]}',
+    'occurs twice',
+  ],
+  ['PUT', '/v1/hosts/a', '{"addresses":[],"rules":[],"rules":null}', 'occurs twice'],
+  ['PUT', '/v1/rule', '{"::1":[{"path":"/a","mode":1,"except":"b"}]}', 'a rule has only'],
+  ['PUT', '/v1/hosts/a', '{"addresses":[],"rules":[{"path":"/a","except":"b"}]}', 'a rule has only'],
+] as const)('%s %s refuses %s, which would drop a restriction', async ([method, path, body, cause]) => {
+  const response = await new TestNode().manage(method, path, undefined, { rawBody: body });
+  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(cause)]);
+});

@@ -20,7 +20,15 @@ const MODE_DESCRIPTION = {
   description: '1 allows reading the path; 0, null or an omitted mode forbids it',
 };
 export const RULE = z
-  .object({ path: z.string(), mode: MODE.nullish().meta(MODE_DESCRIPTION) } satisfies WideShapeOf<ClientRule>)
+  .strictObject(
+    { path: z.string(), mode: MODE.nullish().meta(MODE_DESCRIPTION) } satisfies WideShapeOf<ClientRule>,
+    {
+      error: ({ code }) =>
+        code === 'unrecognized_keys'
+          ? 'a rule has only "path" and "mode"; remove the other fields'
+          : undefined,
+    },
+  )
   .meta({ id: 'Rule' });
 
 /** Lists of rules by client address. */
