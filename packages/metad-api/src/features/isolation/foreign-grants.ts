@@ -2,10 +2,13 @@ import type { ContentCommand } from '@metad/kv-store';
 import {
   allNetworksOf,
   clientAt,
+  coveringNetworkOf,
   dataPathOf,
   type Grant,
   type HostRecord,
+  networkAt,
   networkNameOf,
+  parentOf,
   profilePathOf,
   replacesData,
   type StateView,
@@ -51,6 +54,9 @@ export class ForeignGrants {
   /** The hosts and the rules that the write gives to addresses. */
   readonly #hosts = new Map<string, string>();
   readonly #rules = new Map<string, Grant['rules']>();
+  /** The paths of the mappings that the write removes or overwrites, and the networks whose mappings it removes. */
+  readonly #unmapped = new Set<string>();
+  readonly #cleared = new Set<string | null>();
   /** By kind and tenant: the name of a record of another tenant. */
   readonly #others = new Map<string, string | undefined>();
 
@@ -63,6 +69,14 @@ export class ForeignGrants {
         for (const client of addressesIn(one)) this.#hosts.set(client, one.name);
       if (one.type === 'setRules') for (const [client, rules] of one.rules) this.#rules.set(client, rules);
       if (one.type === 'deleteRules') for (const client of one.hosts) this.#rules.set(client, null);
+      if (!('tree' in one) || one.tree !== 'mapping') continue;
+      const paths =
+        'paths' in one ? one.paths : 'path' in one ? [one.path] : one.leaves.map(([path]) => path);
+      for (const path of paths) {
+        const network = networkAt(path);
+        if (network === null) this.#unmapped.add(path);
+        else this.#cleared.add(network);
+      }
     }
   }
 
@@ -115,7 +129,11 @@ export class ForeignGrants {
   /** Finds a record of another tenant whose data the written mapping or rules newly show. */
   #findRead(view: StateView, granted: Granted, { name, host, tenant }: Machine): Read | null {
     const [client = ''] = granted.clients;
-    const after = { mapping: granted.mapping ?? [], rules: granted.rules ?? null };
+    const addresses = [...(granted.host ? [] : [client]), ...(host?.addresses ?? [])];
+    // Without rules, the mapping that they have hidden decides.
+    const uncovered = granted.rules === null && !granted.mapping ? (granted.host ? addresses : [client]) : [];
+    const mapping = granted.mapping ?? uncovered.flatMap((one) => this.#hiddenMapping(view, one));
+    const after = { mapping, rules: granted.rules ?? null };
     // Most writes name no other tenant, so the written grant and the earlier ones are compiled only when needed.
     let grants: Compiled[] | undefined;
     for (const path of allowedPaths(after)) {
@@ -125,7 +143,6 @@ export class ForeignGrants {
         if ((top !== ANY && top !== segmentsOf(target)[0]) || (kind === 'host' && other === name)) continue;
         const found = other === ANY ? this.#ofOtherTenant(view, kind, tenant) : other;
         if (found === undefined || [tenant, ''].includes(this.#tenantOf(view, kind, found))) continue;
-        const addresses = [...(granted.host ? [] : [client]), ...(host?.addresses ?? [])];
         grants ??= [after, ...addresses.map((one) => grantOf(view, one))]
           .concat(host?.parked ?? [])
           .map(compile);
@@ -139,6 +156,19 @@ export class ForeignGrants {
       }
     }
     return null;
+  }
+
+  /** Returns the keys of a client with rules that the write leaves as they are. Each key begins with the client. */
+  #hiddenMapping(view: StateView, client: string): Grant['mapping'] {
+    if (this.#rules.get(client) || this.#cleared.has(coveringNetworkOf(client))) return [];
+    const isKept = (path: string | null): boolean =>
+      path === null || (!this.#unmapped.has(path) && isKept(parentOf(path)));
+    const { mapping, rules } = view.effects().grant(client);
+    return rules === null
+      ? []
+      : mapping
+          .map(([key, target]) => [`/${client}${key}`, target] as const)
+          .filter(([path]) => isKept(path));
   }
 
   /** Networks are not written in batches, so this refusal has no override. */
@@ -200,6 +230,7 @@ function* grantsIn(one: ContentCommand): Iterable<Granted> {
   if (one.type === 'bindAddress') yield { host: one.name, clients: [one.address] };
   if (one.type === 'setRange' && one.grant) yield { ...one.grant, clients: [one.name] };
   if (one.type === 'setRules') for (const [client, rules] of one.rules) yield { rules, clients: [client] };
+  if (one.type === 'deleteRules') for (const client of one.hosts) yield { rules: null, clients: [client] };
   if ('leaves' in one && one.tree === 'mapping')
     for (const leaf of one.leaves) yield { mapping: [leaf], clients: [clientAt(leaf[0])] };
 }

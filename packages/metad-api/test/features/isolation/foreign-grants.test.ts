@@ -81,6 +81,27 @@ test('a host that was allowed to read another tenant can get addresses, but no f
   await refused(409, /nodes.db/, `PATCH ${APP}`, { rules: [...rules, allow('/nodes/*/key')] });
 });
 
+test('removing the rules that hide a foreign target needs expose, unless the target goes too', async () => {
+  const { must, refused } = await open();
+  const removal = { delete: '/v1/rule', hosts: ['10.0.0.3'] };
+  const grant = { rules: [allow('/nodes/app')], mapping: { x: '/nodes/db' } };
+  const hide = () => must(`PUT ${APP}`, { addresses: ['10.0.0.3'], tenant: 'blue', ...grant });
+  await hide();
+  await refused(409, /nodes.db/, 'DELETE /v1/rule?hosts=10.0.0.3');
+  await refused(409, /nodes.db/, `PATCH ${APP}`, { rules: null });
+  await refused(409, /nodes.db/, BATCH, { do: [removal] });
+  for (const other of [
+    { delete: '/v1/mapping' },
+    { delete: '/v1/mapping/10.0.0.3' },
+    { put: '/v1/mapping/10.0.0.3/x', value: '/nodes/app' },
+  ]) {
+    await must(BATCH, { do: [removal, other] });
+    await hide();
+  }
+  await must(BATCH, { do: [removal], expose: true });
+  await must('DELETE /v1/rule?hosts=10.0.0.3');
+});
+
 test('a tenant that the same batch sets is protected', async () => {
   const hosts = [
     { put: '/v1/hosts/a', value: { addresses: [], tenant: 'blue', rules: [allow('/nodes')] } },
