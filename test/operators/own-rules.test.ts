@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { EXIT } from '../../packages/cluster-api/src/tools/metadctl/framework/command-error.ts';
 import { InProcessSite } from './site.ts';
 
 const ADDRESS = '10.0.0.5';
@@ -49,3 +50,18 @@ test.for(['delete /apps/a/.. --yes', 'put /apps/a/../c 1', `host add m ${ADDRESS
     expect(await site.run(line)).toMatchObject({ code: 2, output: expect.stringContaining('without ".."') });
   },
 );
+
+test('--remove-rule fails for a path without a rule', async () => {
+  const { site } = await openSite();
+  await site.must(
+    `host add m ${ADDRESS} --forbid /apps/a`,
+    'host add m2 10.0.0.6',
+    'range replace 10.1.0.0/24 --allow /apps/a',
+  );
+  for (const edit of ['host edit m', 'host edit --prefix m --yes', 'range edit 10.1.0.0/24'])
+    expect(await site.run(`${edit} --remove-rule /apps/x`)).toMatchObject({
+      code: EXIT.notFound,
+      output: expect.stringContaining('there is no rule for /apps/x'),
+    });
+  await site.must('host edit --prefix m --yes --remove-rule /apps/a');
+});

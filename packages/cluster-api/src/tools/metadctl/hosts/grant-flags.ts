@@ -1,6 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
+import type { Grant } from '../../shared/grant.ts';
+import { editGrant, type GrantFlags, type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
+import { printable } from '../../shared/text.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 
 export const REMOVE_RULE = [
   '--remove_rule <path>',
@@ -33,6 +36,23 @@ export function addGrantOptions(command: Command): Command {
       collectPaths,
     )
     .option(...EXPOSE);
+}
+
+/** Refuses a `--remove-rule` that matches no rule of these grants, nor a rule that the other flags add. */
+export function expectRemovable(
+  grants: readonly Grant[],
+  { remove_rule: removed, ...others }: GrantFlags,
+): void {
+  if (removed === undefined) return;
+  const rules = grants
+    .flatMap((grant) => [grant, editGrant(grant, others)])
+    .flatMap((one) => one.rules ?? []);
+  const missing = removed.find((path) => !rules.some((rule) => rule.path === path));
+  if (missing !== undefined)
+    throw new CommandError(
+      `--remove-rule: there is no rule for ${printable(missing)}; check the path`,
+      EXIT.notFound,
+    );
 }
 
 function collectPaths(path: string, others: readonly string[] = []): string[] {

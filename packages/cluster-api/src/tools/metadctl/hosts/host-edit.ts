@@ -13,7 +13,7 @@ import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/wri
 import { changedValuesAdder } from './changed-values.ts';
 import { planBoot, withoutSeedKey } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
-import { REMOVE_RULE } from './grant-flags.ts';
+import { expectRemovable, REMOVE_RULE } from './grant-flags.ts';
 import {
   addHostOptions,
   expectMerge,
@@ -103,10 +103,16 @@ export function editCommand(options: ProgramOptions): Command {
         const isReviewed = flags.dry_run || (only === undefined && !flags.yes);
         const addValues = isReviewed ? changedValuesAdder(flags, session) : null;
         const planOne = (host: SelectedHost) => planEdit(host, { flags, files, addValues }, session);
-        const plan = async () =>
-          only === undefined
-            ? planTogether(await selectSeveral(texts, flags, session), planOne, files)
-            : planOne(await selectExistingHost(only, session));
+        const plan = async () => {
+          const one = only === undefined ? null : await selectExistingHost(only, session);
+          const hosts = one === null ? await selectSeveral(texts, flags, session) : [one];
+          const grants = hosts.flatMap(({ host }) => [
+            ...host.addressGrants,
+            ...(host.record ? [grantOf(host.record)] : []),
+          ]);
+          expectRemovable(grants, flags);
+          return one === null ? planTogether(hosts, planOne, files) : planOne(one);
+        };
         const writing = writeRetrying(plan, flags, session);
         return only === undefined ? writing.catch(adviseOnSize) : writing;
       });

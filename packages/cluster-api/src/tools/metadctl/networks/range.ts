@@ -13,7 +13,7 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
-import { addGrantOptions, REMOVE_RULE } from '../hosts/grant-flags.ts';
+import { addGrantOptions, expectRemovable, REMOVE_RULE } from '../hosts/grant-flags.ts';
 import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../hosts/grant-output.ts';
 
 const RANGE = [
@@ -62,7 +62,12 @@ export function rangeCommand(options: ProgramOptions): Command {
     .addCommand(writing(replace, (_, flags) => newGrant(flags)))
     .addCommand(listCommand(options))
     .addCommand(showCommand(options))
-    .addCommand(writing(edit.option(...REMOVE_RULE), (range, flags) => editGrant(expectGrant(range), flags)))
+    .addCommand(
+      writing(edit.option(...REMOVE_RULE), (range, flags) => {
+        expectRemovable([expectGrant(range)], flags);
+        return editGrant(expectGrant(range), flags);
+      }),
+    )
     .addCommand(
       writing(
         writeCommand('remove', 'Remove an IP range, with its /self mapping and access rules.'),

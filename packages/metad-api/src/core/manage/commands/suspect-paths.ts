@@ -30,7 +30,7 @@ export interface Suspect {
 type Use = 'allow' | 'forbid' | 'target' | 'condition';
 
 /** Rules out most paths quickly, because every registration of a host passes here. */
-const MAYBE_SUSPECT = /[%*\s]|\/(?:self|v1)\b/;
+const MAYBE_SUSPECT = /[%*\s,?{[\p{Cf}]|\/(?:self|v1)\b/u;
 /** The stem of a path that no data can justify. */
 const NO_STEM = '/..';
 const ESCAPE = /%[\da-f]{2}/i;
@@ -40,6 +40,9 @@ function causeIn(name: string, use: Use): string | null {
   if (name !== name.trim()) return 'has a name that begins or ends with white space; remove it';
   if (ESCAPE.test(name))
     return 'is percent-encoded, but only URLs are decoded; write the characters themselves';
+  if (use === 'forbid' && /\p{Cf}/u.test(name)) return 'has an invisible character; type the path again';
+  if (use === 'forbid' && /,$|[?{[]/.test(name))
+    return 'looks like a list or a pattern, but the only wildcard is "*"; write one rule for each path';
   if (!name.includes('*')) return null;
   if (use === 'target' || use === 'condition') return 'has a literal "*"; only rules have wildcards';
   return name === '*' ? null : 'has a literal "*"; a wildcard must be a whole name, as in /nodes/*/key';
