@@ -65,3 +65,11 @@ test('--remove-rule fails for a path without a rule', async () => {
     });
   await site.must('host edit --prefix m --yes --remove-rule /apps/a');
 });
+
+test('removing the last rule says that the host may read nothing', async () => {
+  const { site, readable } = await openSite();
+  await site.must(`host add m ${ADDRESS} --path app=/apps/a --allow /apps/a`);
+  const output = await site.must('host edit m --remove-rule /apps/a --remove-rule /nodes/m');
+  expect(output).toContain('(empty list: may read nothing)');
+  expect(await readable()).toEqual([]);
+});

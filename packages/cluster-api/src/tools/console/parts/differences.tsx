@@ -115,7 +115,7 @@ function Inline({ from, to }: Readonly<Record<'from' | 'to', string | null>>) {
 function textOf(content: Difference['from']): string | null {
   if (content === undefined) return '(unknown)';
   if (content === null || typeof content === 'string') return content;
-  return content.map((rule) => `${ruleText(rule)}\n`).join('') || '(no rules)';
+  return content.map((rule) => `${ruleText(rule)}\n`).join('') || '(empty list: may read nothing)';
 }
 
 const LINE_CLASSES: Readonly<Record<string, string>> = { '+': 'added', '-': 'removed', ' ': 'same' };

@@ -61,7 +61,8 @@ function withoutEqualStart(from: Difference['from'], to: Difference['to']): Diff
 export function contentText(content: Content | undefined): string {
   if (content === undefined) return '(unknown)';
   if (content === null) return '(nothing)';
-  if (typeof content !== 'string') return content.map(ruleText).join(', ') || '(no rules)';
+  if (typeof content !== 'string')
+    return content.map(ruleText).join(', ') || '(empty list: may read nothing)';
   const text = printable(content.slice(0, MAX_VALUE_CHARACTERS));
   return content.length > MAX_VALUE_CHARACTERS ? `${text}…` : text || '""';
 }
