@@ -46,7 +46,8 @@ type limits struct {
 	maxLostResponses int64
 	// The deadlines for requests for boot files. boot.go explains them.
 	bootTimeout, noCloudTimeout time.Duration
-	// How long the gateway waits for a better response before it falls back to an outdated one.
+	// How long the gateway waits for a better response before it falls back to an outdated one. A node that has just lost
+	// its quorum may have newer data, but first waits 4 seconds for a read barrier, so this must be longer.
 	fallbackTimeout time.Duration
 	// How often the long poll of an idle guest times out on the node; see renewal.go.
 	idlePeriod time.Duration
@@ -66,7 +67,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	roundTripInterval: time.Second, maxExtraPause: 4 * time.Second, maxLostResponses: 2048, fallbackTimeout: 4 * time.Second,
+	roundTripInterval: time.Second, maxExtraPause: 4 * time.Second, maxLostResponses: 2048, fallbackTimeout: 5 * time.Second,
 	ackInterval: 4500 * time.Millisecond, idlePeriod: 5 * time.Minute, idleGroupSize: 100, latePollGrace: 2 * time.Second,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }
