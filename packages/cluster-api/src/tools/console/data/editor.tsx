@@ -242,7 +242,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   );
 }
 
-/** Warns if creating this path would hide a value above it: `/a` can't be read while `/a/b` exists. */
+/** Warns if creating this path would replace a value above it. */
 function HiddenValue({ path }: { readonly path: string }) {
   const { client, scopes } = useSession();
   const { value: above } = useRead(path, (options) =>
@@ -251,10 +251,7 @@ function HiddenValue({ path }: { readonly path: string }) {
   if (!above) return null;
   return (
     <Notice tone="warn" title={`${shortened(above)} is a value`}>
-      <p>
-        If you create values below that path, its own value is hidden from clients but stays stored. If that
-        value is a secret, delete it first.
-      </p>
+      <p>If you create values below that path, they take the place of its own value.</p>
     </Notice>
   );
 }
