@@ -183,7 +183,7 @@ async function writeProfiles(node: Node): Promise<void> {
     enrollChoices: [CLIENT],
     enrollLimit: 5,
     enrollFqdn: true,
-    tenant: 'red',
+    tenant: 'shop',
   });
   await write('PUT', `/v1/profiles/${CLIENT}`, { merge: true });
   await write('PATCH', '/v1/hosts/shared', { merge: true, cloudInit: { 'user-data': '#!/bin/sh\n' } });

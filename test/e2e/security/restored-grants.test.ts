@@ -46,7 +46,7 @@ async function makeLaterChanges(id: number): Promise<void> {
   await cluster.client([id]).hosts.delete('previous');
   await addHost(id, 'next');
   await ctl(id, 'network set dmz --tenant blue');
-  await ctl(id, 'gateway assign kept --network blue=br1:20 --force');
+  await ctl(id, 'gateway assign kept --network blue=br1:20 --force --yes');
 }
 
 async function expectHeld(id: number): Promise<void> {
