@@ -81,7 +81,7 @@ func (f findings) equals(other findings) bool {
 func (r *Relay) Warnings() (warnings []string) {
 	found := r.findings()
 	if len(found.otherClusters) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the nodes belong to several clusters, and the gateway uses the cluster with the highest data version; these voters belong to another cluster: %s",
+		warnings = append(warnings, fmt.Sprintf("the nodes belong to several clusters, and the gateway uses the newest one; these voters belong to another cluster: %s",
 			strings.Join(found.otherClusters, ", ")))
 	}
 	for _, one := range found.unreachable {

@@ -102,8 +102,9 @@ func (r *Relay) learnFrom(n *node) (hasChanged bool) {
 }
 
 // chooseCluster decides which cluster guests use, if the nodes belong to several. Among the clusters with a current voter, it
-// picks the one with the highest version. The cluster in use is considered current for a further clusterGrace, so that an
-// election or a restart does not send guests to older data. If no voter is current, it compares the stale voters.
+// picks the one that was restored last, or else the one with the highest version. The version alone would not do, because an
+// old cluster skips ahead when its voters restart. The cluster in use is considered current for a further clusterGrace, so that
+// an election or a restart does not send guests to older data. If no voter is current, it compares the stale voters.
 func (r *Relay) chooseCluster() {
 	countsAsCurrent := func(n *node) bool {
 		return n.lastProbe.health == current || n.identity.Cluster == r.cluster && time.Since(r.clusterCurrentAt) < r.limits.clusterGrace
@@ -116,8 +117,8 @@ func (r *Relay) chooseCluster() {
 		return
 	}
 	best := slices.MaxFunc(voters, func(a, b *node) int {
-		return cmp.Or(compareBools(countsAsCurrent(a), countsAsCurrent(b)), cmp.Compare(a.lastStatus.Version, b.lastStatus.Version),
-			compareBools(a.identity.Cluster == r.cluster, b.identity.Cluster == r.cluster))
+		return cmp.Or(compareBools(countsAsCurrent(a), countsAsCurrent(b)), cmp.Compare(a.lastStatus.RestoredAt, b.lastStatus.RestoredAt),
+			cmp.Compare(a.lastStatus.Version, b.lastStatus.Version), compareBools(a.identity.Cluster == r.cluster, b.identity.Cluster == r.cluster))
 	})
 	if r.cluster != best.identity.Cluster {
 		r.log.Info("selected the cluster that serves guests", "cluster", best.identity.Cluster, "node", best.url, "version", best.lastStatus.Version)

@@ -87,6 +87,8 @@ type Status struct {
 	Node    identity `json:"node"`
 	Version uint64   `json:"version"`
 	Members []member `json:"members"`
+	// The version at which the node's cluster was last restored from a backup, or 0.
+	RestoredAt uint64 `json:"restoredAt"`
 	// The extra time between two probes that a node with many gateways requests.
 	RestMs uint16 `json:"restMs"`
 	// How long a request waits for a read barrier at the node. A node that omits it is too old for this gateway.

@@ -35,6 +35,7 @@ interface Condition {
   readonly current: boolean;
   readonly heartbeats?: true;
   readonly version?: number;
+  readonly restoredAt?: number;
   readonly restMs?: number;
   readonly barrierMs: number | undefined;
 }
@@ -64,11 +65,13 @@ export class GatewayHeartbeats {
   }
 
   get condition(): Condition {
-    const { freshness, describeNode, gatewayContacts } = this.#parts;
+    const { feed, freshness, describeNode, gatewayContacts } = this.#parts;
+    const { restoredAt } = feed.skipped;
     return {
       current: !freshness.isStale && !freshness.isLastState && !freshness.isStopping,
       ...(this.#isServing && { heartbeats: true }),
       barrierMs: freshness.barrierMs,
+      ...(restoredAt > 0 && { restoredAt }),
       ...describeNode?.(gatewayContacts.endpoints.size),
     };
   }
