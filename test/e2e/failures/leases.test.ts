@@ -49,7 +49,8 @@ test("lock passes on the token and the command's status, and does not run a comm
 
 test.concurrent.for(['SIGKILL', 'SIGSTOP'] as const)(
   'after %s for metadctl, its command has ended before a waiting client gets the lease',
-  LINUX_ONLY,
+  // Vitest writes `concurrent` into these options, which other files share.
+  { ...LINUX_ONLY },
   async (signal) => {
     const holder = lock(
       `/${signal}`,
