@@ -230,7 +230,7 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     await platform.untilServed('hv1', 'blue-1');
     await platform.untilServed('hv2', 'blue-3');
 
-    await platform.ctl('gateway assign hv1 --accept --wait');
+    await platform.ctl('gateway assign hv1 --accept --wait --yes');
     for (const vm of ['blue-5', 'red-1']) await expectHeld('hv1', vm);
     await platform.boot('hv1', 'red-5', 'brv40');
     for (const vm of ['red-5', 'blue-1']) await platform.untilServed('hv1', vm);
