@@ -41,7 +41,8 @@ export async function formWithSample(cluster: Cluster): Promise<string> {
     return feature_level === max_feature_level;
   }, 'the highest feature level');
   const token = await writeSample(cluster.node(1));
-  await write('PUT', '/v1/rule', { [READER_IP]: [{ path: '/', mode: 1 }] });
+  const readsAll = { put: '/v1/rule', value: { [READER_IP]: [{ path: '/', mode: 1 }] } };
+  await write('POST', '/v1/batch', { do: [readsAll], expose: true });
   await write('PUT', '/v1/data/many', MANY);
   await write('DELETE', '/v1/data/many');
   await write('POST', '/v1/undo', { version: versionOf(await write('PUT', '/v1/data/mistake', 'x')) });
