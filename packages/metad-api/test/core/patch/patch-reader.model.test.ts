@@ -1,10 +1,11 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import { mergePatch } from '../../../../../test/harness/merge-patch.ts';
 import { REASSIGNED } from '../../../src/core/http/problem.ts';
+import { scheduler } from '../../../src/core/scheduler.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { createMetadApps, type MetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
@@ -42,6 +43,9 @@ test.for([...PATCH_WORLDS, ...WORLDS])(
   async (world) => {
     const totals = { patches: 0, nulls: 0 };
     const buffers = useSmallBuffers();
+    // On a slow machine, reads would otherwise be queued, and the step `timeout` would make them late.
+    const clock = vi.spyOn(scheduler.clock, 'now').mockReturnValue(0);
+    onTestFinished(() => clock.mockRestore());
     await fc.assert(
       fc.asyncProperty(world.start, stepsIn(world), async (start, steps) => {
         buffers.next();
