@@ -1,20 +1,12 @@
-import { unreachable } from '@metad/raft-core';
-import { adminFields, readAdminFields } from './admin-codec.ts';
 import {
   type Command,
-  type ConditionKind,
-  type ContentCommand,
-  isUndo,
-  type LeaderCommand,
   MAX_AUTHOR_BYTES,
   MAX_KEY_BYTES,
   type Operations,
-  type Precondition,
-  type UndoCommand,
   type WriteCommand,
 } from './command.ts';
+import { COMMAND, PRECONDITION, WRITE_LEASE } from './command-layouts.ts';
 import {
-  COMMANDS,
   isAdminCommand,
   isLeaderCommand,
   isRegistryCommand,
@@ -25,25 +17,9 @@ import {
   WRITE_FORMATS,
 } from './command-table.ts';
 import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
-import {
-  CommandFormatError,
-  flatPairs,
-  isFlag,
-  onlyField,
-  readLeaves,
-  readList,
-  readPairs,
-  readPath,
-  readRules,
-  readText,
-} from './fields.ts';
-import { leaderFields, readLeaderFields } from './leader-codec.ts';
-import { readWriteLease, writeLeaseFields } from './lease-codec.ts';
+import { CommandFormatError, readList, TEXT } from './fields.ts';
 import { exceedsItems, type Plain, packPlain, unpackPlain } from './message-pack.ts';
-import { readRegistryFields, registryFields } from './registry-codec.ts';
-import type { TreeName } from './state-content.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
-import { type Version, version } from './version.ts';
 import { WireError, WireReader } from './wire-reader.ts';
 
 export { CommandFormatError };
@@ -51,7 +27,7 @@ export { CommandFormatError };
 /*
  * The bytes of a command: a format byte, the leader's stamp (time and undo budget) if it is a write, then lists of
  * strings and small integers as MessagePack. Equal commands have equal bytes. command-table.ts has the codes and the
- * formats.
+ * formats, and command-layouts.ts the fields.
  */
 
 /**
@@ -80,12 +56,19 @@ function fieldsOffset(format: number): number {
 /** Throws a CommandFormatError if `decodeCommand` would refuse the bytes. */
 export function encodeCommand(command: Command): Uint8Array {
   if (command.type === 'write') return encodeWrite(command);
-  const fields = contentFields(command);
+  const fields = COMMAND.write(command);
   // A command that no node can read must not get into the log.
-  readContent(fields);
+  readBare(fields);
   const bytes = packPlain(fields, BARE_FIELDS_OFFSET);
   bytes[0] = BARE_FORMAT;
   return bytes;
+}
+
+function readBare(fields: unknown): Command {
+  const command = COMMAND.read(fields);
+  if (command.type === 'undo' || isRegistryCommand(command) || isAdminCommand(command))
+    throw new CommandFormatError(`a ${command.type} command must be part of a write`);
+  return command;
 }
 
 function encodeWrite(command: WriteCommand): Uint8Array {
@@ -105,7 +88,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 function decodeUntagged(bytes: Uint8Array): Command {
   const format = bytes[0];
-  if (format === BARE_FORMAT) return readContent(unpack(bytes, BARE_FIELDS_OFFSET, MAX_BARE_DEPTH));
+  if (format === BARE_FORMAT) return readBare(unpack(bytes, BARE_FIELDS_OFFSET, MAX_BARE_DEPTH));
   const level = levelOfFormat(format);
   if (format === undefined || level === undefined)
     throw new CommandFormatError(`unknown command format ${format ?? '(no bytes)'}`);
@@ -180,105 +163,13 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength);
 }
 
-/** A tree, and the kind of a precondition, are encoded as their index in these lists. */
-const TREES: readonly TreeName[] = ['data', 'mapping'];
-const CONDITION_KINDS: readonly ConditionKind[] = [
-  ...TREES,
-  'rules',
-  'host',
-  'range',
-  'network',
-  'hostData',
-  'profile',
-  'profileData',
-  'setting',
-];
-
-function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
-  if (isRegistryCommand(command)) return registryFields(command);
-  if (isAdminCommand(command)) return adminFields(command);
-  if (isLeaderCommand(command)) return leaderFields(command);
-  switch (command.type) {
-    case 'merge':
-      return [COMMANDS.merge.code, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
-    case 'replace':
-      return [
-        COMMANDS.replace.code,
-        TREES.indexOf(command.tree),
-        command.path,
-        flatPairs(command.leaves, (leaf) => leaf),
-      ];
-    case 'delete':
-      return [
-        COMMANDS.delete.code,
-        TREES.indexOf(command.tree),
-        command.paths,
-        ...(command.onlyLists ? [1] : []),
-      ];
-    case 'deleteValue':
-      return [COMMANDS.deleteValue.code, TREES.indexOf(command.tree), command.path];
-    case 'setRules':
-      return [
-        COMMANDS.setRules.code,
-        flatPairs(command.rules, ([host, rules]) => [
-          host,
-          flatPairs(rules, ({ path, mode }) => [path, mode]),
-        ]),
-      ];
-    case 'deleteRules':
-      return [COMMANDS.deleteRules.code, command.hosts];
-    case 'setSettings':
-      return [COMMANDS.setSettings.code, command.settings.flat()];
-    default:
-      return unreachable(command);
-  }
-}
-
-function readContent(value: unknown): ContentCommand | LeaderCommand {
-  const [opcode, ...fields] = readList(value);
-  switch (opcode) {
-    case COMMANDS.merge.code:
-      return { type: 'merge', tree: readTree(fields, 2), leaves: readLeaves(fields[1]) };
-    case COMMANDS.replace.code:
-      return {
-        type: 'replace',
-        tree: readTree(fields, 3),
-        path: readPath(fields[1]),
-        leaves: readLeaves(fields[2]),
-      };
-    case COMMANDS.delete.code: {
-      const onlyLists = fields[2] === 1;
-      const tree = readTree(fields, onlyLists ? 3 : 2);
-      return {
-        type: 'delete',
-        tree,
-        paths: readList(fields[1]).map(readPath),
-        ...(onlyLists && { onlyLists }),
-      };
-    }
-    case COMMANDS.deleteValue.code:
-      return { type: 'deleteValue', tree: readTree(fields, 2), path: readPath(fields[1]) };
-    case COMMANDS.setRules.code:
-      return {
-        type: 'setRules',
-        rules: readPairs(onlyField(fields), (host, rules) => [readText(host), readRules(rules)]),
-      };
-    case COMMANDS.deleteRules.code:
-      return { type: 'deleteRules', hosts: readList(onlyField(fields)).map(readText) };
-    case COMMANDS.setSettings.code:
-      return {
-        type: 'setSettings',
-        settings: readPairs(onlyField(fields), (name, value) => [readText(name), readText(value)]),
-      };
-    default:
-      return readLeaderFields(opcode, fields);
-  }
-}
-
 /** The fields of a write without its stamp. */
 function writeFields(write: WriteCommand): Plain[] {
   const flags = (write.isByAdmin ? BY_ADMIN : 0) | (write.isStrict ? STRICT : 0);
-  const optional = [...(flags === 0 ? [] : [flags]), ...(write.lease ? [writeLeaseFields(write.lease)] : [])];
+  const optional = [
+    ...(flags === 0 ? [] : [flags]),
+    ...(write.lease ? [WRITE_LEASE.write(write.lease)] : []),
+  ];
   return [write.author, write.idempotencyKey, ...contentOf(write), ...optional];
 }
 
@@ -287,14 +178,13 @@ const BY_ADMIN = 1;
 const STRICT = 2;
 
 /** The preconditions and operations of a write. Equal requests have equal content, regardless of the sender and the time. */
-export function contentOf({ preconditions, operations }: WriteCommand): [Plain[][], Plain[][]] {
-  const fields = isUndo(operations) ? operations.map(undoFields) : operations.map(contentFields);
-  return [preconditions.map(conditionFields), fields];
+export function contentOf({ preconditions, operations }: WriteCommand): [Plain[], Plain[]] {
+  return [preconditions.map(PRECONDITION.write), operations.map(COMMAND.write)];
 }
 
 function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
   const [author, key, preconditions, operations, ...rest] = readList(value);
-  const lease = Array.isArray(rest.at(-1)) && readWriteLease(readList(rest.pop()));
+  const lease = Array.isArray(rest.at(-1)) && WRITE_LEASE.read(rest.pop());
   const flags =
     [BY_ADMIN, STRICT, BY_ADMIN | STRICT].find((one) => rest.length === 1 && one === rest[0]) ?? 0;
   if (rest.length > 0 && flags === 0)
@@ -313,107 +203,22 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
     ...((flags & BY_ADMIN) !== 0 && { isByAdmin: true }),
     ...((flags & STRICT) !== 0 && { isStrict: true }),
     ...(lease && { lease }),
-    preconditions: readList(preconditions).map(readCondition),
-    operations: readOperations(readList(operations)),
+    preconditions: readList(preconditions).map(PRECONDITION.read),
+    operations: readOperations(operations),
   };
 }
 
-function readOperations(values: readonly unknown[]): Operations {
-  const [first] = values;
-  const isUndoing = Array.isArray(first) && first[0] === COMMANDS.undo.code;
-  if (isUndoing && values.length === 1) return [readUndo(first)];
-  const operations = values.map(readOperation);
-  if (operations.length > 1 && operations.some(standsAlone))
-    throw new CommandFormatError(
-      'an operation that erases old values or changes a lease, a guest report, a backup record, the token issuer or its keys must be the only operation in its write',
-    );
-  return operations;
-}
-
-function readOperation(value: unknown): ContentCommand {
-  const command = readFieldByField(readList(value)) ?? readContent(value);
-  if (isLeaderCommand(command))
-    throw new CommandFormatError(`a write cannot contain a ${command.type} command`);
-  return command;
-}
-
-/** Decodes a RegistryCommand or an AdminCommand. Returns null for the code of another command. */
-function readFieldByField(fields: readonly unknown[]): ContentCommand | null {
-  let count = 1;
-  const next = () => fields[count++];
-  const command =
-    readRegistryFields(fields[0], next, () => count < fields.length) ?? readAdminFields(fields[0], next);
-  if (command === null || count === fields.length) return command;
-  throw new CommandFormatError(`the command has ${fields.length - 1} fields, but must have ${count - 1}`);
-}
-
-function undoFields({ version, overwrites, exposes }: UndoCommand): Plain[] {
-  return [COMMANDS.undo.code, String(version), Number(overwrites), Number(exposes)];
-}
-
-function readUndo([, version, overwrites, exposes, ...rest]: readonly unknown[]): UndoCommand {
-  if (!isFlag(overwrites) || !isFlag(exposes) || rest.length > 0)
-    throw new CommandFormatError('an undo command must consist of a version and two flags');
-  return {
-    type: 'undo',
-    version: readVersion(version),
-    overwrites: overwrites === 1,
-    exposes: exposes === 1,
-  };
-}
-
-const CONDITION = { unchangedSince: 1, absent: 2, present: 3, equals: 4 } as const;
-
-function conditionFields(condition: Precondition): Plain[] {
-  const fields = [CONDITION[condition.type], CONDITION_KINDS.indexOf(condition.tree), condition.path];
-  switch (condition.type) {
-    case 'unchangedSince':
-      return [...fields, String(condition.version)];
-    case 'equals':
-      return [...fields, condition.value];
-    case 'absent':
-    case 'present':
-      return fields;
-    default:
-      return unreachable(condition);
-  }
-}
-
-function readCondition(value: unknown): Precondition {
-  const [type, treeIndex, path, ...rest] = readList(value);
-  const tree = typeof treeIndex === 'number' ? CONDITION_KINDS[treeIndex] : undefined;
-  if (tree === undefined)
-    throw new CommandFormatError(
-      'a precondition must specify a known kind of target, such as data, mapping or host',
-    );
-  const target = { tree, path: readPath(path) };
-  if (tree === 'setting' && type !== CONDITION.equals)
-    throw new CommandFormatError('a precondition on a setting must compare its value');
-  if (type === CONDITION.unchangedSince && rest.length === 1)
-    return { type: 'unchangedSince', ...target, version: readVersion(rest[0]) };
-  if (type === CONDITION.absent && rest.length === 0) return { type: 'absent', ...target };
-  if (type === CONDITION.present && rest.length === 0) return { type: 'present', ...target };
-  if (
-    type === CONDITION.equals &&
-    rest.length === 1 &&
-    (tree === 'data' || tree === 'mapping' || tree === 'setting')
-  )
-    return { type: 'equals', ...target, tree, value: readText(rest[0]) };
-  throw new CommandFormatError(`unknown precondition code ${Number(type)}, or invalid fields for that code`);
-}
-
-/** Reads the tree from the first field, and checks that there are exactly `count` fields. */
-function readTree(fields: readonly unknown[], count: number): TreeName {
-  const name = typeof fields[0] === 'number' ? TREES[fields[0]] : undefined;
-  if (name === undefined)
-    throw new CommandFormatError('the command must specify whether it changes the data or the mappings');
-  if (fields.length !== count)
-    throw new CommandFormatError(`the command has ${fields.length} fields, but must have ${count}`);
-  return name;
+function readOperations(item: unknown): Operations {
+  const operations = readList(item).map(COMMAND.read);
+  const ofLeader = operations.find(isLeaderCommand);
+  if (ofLeader) throw new CommandFormatError(`a write cannot contain a ${ofLeader.type} command`);
+  const lone = operations.length > 1 && operations.find(standsAlone);
+  if (lone) throw new CommandFormatError(`a ${lone.type} command must be the only operation in its write`);
+  return operations as Operations;
 }
 
 function readAuthor(value: unknown): string {
-  const author = readText(value);
+  const author = TEXT.read(value);
   if (author.length > MAX_AUTHOR_BYTES || Buffer.byteLength(author) > MAX_AUTHOR_BYTES)
     throw new CommandFormatError(`the author of a write must not be longer than ${MAX_AUTHOR_BYTES} bytes`);
   return author;
@@ -434,17 +239,6 @@ export function isIdempotencyKey(value: unknown): value is string {
 }
 
 const VISIBLE_ASCII = /^[\x21-\x7e]+$/;
-
-/**
- * A version of the state is a string of decimal digits. Equal commands must have equal bytes, and MessagePack has
- * several forms for an integer above 127.
- */
-function readVersion(value: unknown): Version {
-  const number = Number(value);
-  if (!Number.isSafeInteger(number) || number < 0 || String(number) !== value)
-    throw new CommandFormatError(`invalid version: ${number}`);
-  return version(number);
-}
 
 /**
  * The commands that follow the membership in the log of a new cluster. Do not change them: each voter writes these

@@ -51,7 +51,7 @@ interface CommandRow<Type extends CommandType> {
   readonly code: number;
   /** The first feature level that has the command. The decoder refuses the command in the format of a lower level. */
   readonly level: Type extends LeaderCommand['type'] ? number : WriteLevel;
-  /** Says which file encodes the command: command-codec.ts for `basic`, and otherwise FAMILY-codec.ts. */
+  /** The union of types that the command belongs to. */
   readonly family: FamilyOf<Type>;
   /** Whether the command never shares a write with another one. */
   readonly isAlone: boolean;
@@ -149,16 +149,15 @@ export function standsAlone(command: CodedCommand): command is LoneCommand {
 }
 
 export function isRegistryCommand(command: CodedCommand): command is RegistryCommand {
-  // A JavaScript caller can pass an unknown type to `encodeCommand`, whose error then names that type.
-  return COMMANDS[command.type]?.family === 'registry';
+  return COMMANDS[command.type].family === 'registry';
 }
 
 export function isAdminCommand(command: CodedCommand): command is AdminCommand {
-  return COMMANDS[command.type]?.family === 'admin';
+  return COMMANDS[command.type].family === 'admin';
 }
 
 export function isLeaderCommand(command: CodedCommand): command is LeaderCommand {
-  return COMMANDS[command.type]?.family === 'leader';
+  return COMMANDS[command.type].family === 'leader';
 }
 
 const LEASE_TYPES: readonly CommandType[] = ['acquireLease', 'releaseLease', 'renewLeases', 'advanceLeases'];

@@ -153,7 +153,7 @@ describe.for(types)('%s', (type) => {
 
   test('shares a write only if it need not be alone', () => {
     const shared = writeWith(EXPECTED.merge[0], example);
-    if (traits.includes('alone')) expect(() => encodeCommand(shared)).toThrow(/only operation|"type":"undo"/);
+    if (traits.includes('alone')) expect(() => encodeCommand(shared)).toThrow(/only operation/);
     else expect(decodeCommand(encodeCommand(shared))).toEqual(shared);
   });
 
@@ -194,9 +194,7 @@ test('renewVersion has its code, and is no part of a write', () => {
   expect(() => encodeCommand(writeWith(command as never))).toThrow(
     /a write cannot contain a renewVersion command/,
   );
-  expect(() => decodeCommand(Uint8Array.of(1, 0x92, 10, 1))).toThrow(
-    /a renewVersion command must not have fields/,
-  );
+  expect(() => decodeCommand(Uint8Array.of(1, 0x92, 10, 1))).toThrow(/expected 1 fields, but found 2/);
 });
 
 test('skipVersions has its code, and is no part of a write', () => {

@@ -22,7 +22,7 @@ test('a command that ends with a later part that is not given is refused', () =>
   const start = encodeCommand(put({ texts: [] })).subarray(0, 17);
   for (const fields of [`9e20a1610100${'90'.repeat(10)}`, `9f20a1610100${'90'.repeat(9)}919090`])
     expect(() => decodeCommand(Buffer.concat([start, Buffer.from(`94a0a09091${fields}`, 'hex')]))).toThrow(
-      'a putHost command must omit its last optional field if that field has no value',
+      /must omit its last field, (macs|profiles|texts), if it has no value/,
     );
 });
 
