@@ -1,5 +1,6 @@
 import { toBase64 } from '#platform';
 import type { NoAnswer, NodeAnswer } from './exchange.ts';
+import { isRecord, isString, isStrings } from './guards.ts';
 import { finalKind, MetadError } from './metad-error.ts';
 import { type ProblemBody, type ProblemDetails, readDetails, type Warned } from './problem-details.ts';
 
@@ -37,17 +38,16 @@ export function isMetadataPatch(document: unknown): boolean {
  * program can write back what it has read.
  */
 export function isManagedValue(document: unknown): document is MetadataValue {
-  return isTree(document, 0, (leaf) => isString(leaf) || (Array.isArray(leaf) && leaf.every(isString)));
-}
-
-export function isString(document: unknown): document is string {
-  return typeof document === 'string';
+  return isTree(document, 0, (leaf) => isString(leaf) || isStrings(leaf));
 }
 
 function isTree(document: unknown, depth: number, isLeaf: (document: unknown) => boolean): boolean {
   if (isLeaf(document)) return true;
-  if (typeof document !== 'object' || document === null || Array.isArray(document)) return false;
-  return depth < MAX_DEPTH && Object.values(document).every((child) => isTree(child, depth + 1, isLeaf));
+  return (
+    isRecord(document) &&
+    depth < MAX_DEPTH &&
+    Object.values(document).every((child) => isTree(child, depth + 1, isLeaf))
+  );
 }
 
 /** What one attempt at one node means for the call: it is done, it is refused for good, or it may be retried. */
@@ -169,8 +169,7 @@ function messageOf(answer: NodeAnswer): string | null {
     return Object(document).err?.code === 404
       ? 'one of the configured endpoints is a cluster port; use the manage port of that node (9611 by default)'
       : answer.text.trim();
-  if (typeof document !== 'object' || document === null || !('message' in document)) return null;
-  return typeof document.message === 'string' ? document.message : null;
+  return isRecord(document) && isString(document.message) ? document.message : null;
 }
 
 /** Returns the caller's mistake, if one explains why a read of the metadata API got a response without a version. */

@@ -1,7 +1,7 @@
 import { KNOWLEDGE, type Knowledge } from './attempts.ts';
 import type { BackupPlace, LastBackup } from './backup-places.ts';
 import type { Comparison, LastRepair } from './comparison.ts';
-import { isRecord } from './documents.ts';
+import { isNumber, isRecord, listOf, shapeOf } from './guards.ts';
 
 /**
  * What a node knows about itself and its cluster. In the list of members, the status of an invited learner does not have
@@ -220,19 +220,10 @@ export function knowledgeOf(document: unknown): Knowledge {
   return current_leader === null || stale ? KNOWLEDGE.outdated : KNOWLEDGE.full;
 }
 
-export function isStatusAnswer(document: unknown): document is { readonly Ok: ClusterStatus } {
-  return isRecord(document) && isStatus(document.Ok);
-}
+export const isStatus = shapeOf<ClusterStatus>({ id: isNumber, membership_config: isRecord });
 
-export function isStatusList(
-  document: unknown,
-): document is { readonly Ok: [ClusterStatus, ...ClusterStatus[]] } {
-  if (!isRecord(document) || !Array.isArray(document.Ok)) return false;
-  return document.Ok.length > 0 && document.Ok.every(isStatus);
-}
-
-function isStatus(document: unknown): document is ClusterStatus {
-  return isRecord(document) && typeof document.id === 'number' && isRecord(document.membership_config);
+export function isStatusList(document: unknown): document is [ClusterStatus, ...ClusterStatus[]] {
+  return listOf(isStatus)(document) && document.length > 0;
 }
 
 /** The backup from which a cluster was restored. */

@@ -1,7 +1,7 @@
-import { isRecord } from './documents.ts';
-
 // To detect damaged data, each node hashes its database at the same index of the Raft log, and the nodes compare their
 // hashes. These types describe the result, as the API returns it and `metadctl check data` prints it.
+
+import { isRecord, isString, shapeOf } from './guards.ts';
 
 /** The result of one consistency check, as one node sees it. */
 export interface Comparison {
@@ -45,12 +45,4 @@ export interface LastRepair {
   readonly kept_file: string | null;
 }
 
-/** Checks the shape of a successful response, which wraps the result in `Ok`. */
-export function isComparisonAnswer(document: unknown): document is { readonly Ok: Comparison } {
-  return (
-    isRecord(document) &&
-    isRecord(document.Ok) &&
-    typeof document.Ok.result === 'string' &&
-    isRecord(document.Ok.nodes)
-  );
-}
+export const isComparison = shapeOf<Comparison>({ result: isString, nodes: isRecord });

@@ -3,8 +3,8 @@ import { checkOptions, FLAG } from './checks.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
 import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
-import { isList, isRecord } from './documents.ts';
 import { nameList, type Query } from './exchange.ts';
+import { isNumber, isRecord, isRecords, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import { isHost } from './managed-hosts.ts';
 
@@ -134,23 +134,7 @@ export class Fleet {
   }
 }
 
-function isCounts(found: unknown): found is FleetCounts {
-  return isRecord(found) && typeof found.hosts === 'number' && isList(found.networks, isRecord);
-}
-
-function isActivity(found: unknown): found is FleetActivity {
-  return isRecord(found) && isList(found.hosts, isRecord) && isList(found.silent, isRecord);
-}
-
-function isStates(found: unknown): found is FleetStates {
-  return (
-    isRecord(found) &&
-    isRecord(found.total) &&
-    isList(found.networks, isRecord) &&
-    isList(found.silent, isRecord)
-  );
-}
-
-function isHostListPage(found: unknown): found is RosterPage {
-  return isRecord(found) && isList(found.hosts, isHost) && isList(found.silent, isRecord);
-}
+const isCounts = shapeOf<FleetCounts>({ hosts: isNumber, networks: isRecords });
+const isActivity = shapeOf<FleetActivity>({ hosts: isRecords, silent: isRecords });
+const isStates = shapeOf<FleetStates>({ total: isRecord, networks: isRecords, silent: isRecords });
+const isHostListPage = shapeOf<RosterPage>({ hosts: listOf(isHost), silent: isRecords });

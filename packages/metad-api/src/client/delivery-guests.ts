@@ -1,6 +1,6 @@
 import type { ClaimStep } from './claim.ts';
 import type { UnresponsiveNode } from './delivery.ts';
-import { isList, isRecord } from './documents.ts';
+import { isRecords, shapeOf } from './guards.ts';
 
 /**
  * The causes for which the metadata port refuses a guest.
@@ -71,6 +71,4 @@ export interface GuestCounts {
   readonly misspelledRules?: readonly string[];
 }
 
-export function isGuestCounts(found: unknown): found is GuestCounts {
-  return isRecord(found) && isList(found.networks, isRecord) && isList(found.silent, isRecord);
-}
+export const isGuestCounts = shapeOf<GuestCounts>({ networks: isRecords, silent: isRecords });

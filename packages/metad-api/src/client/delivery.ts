@@ -1,8 +1,7 @@
-import { isString } from './answer.ts';
 import { AMOUNT, check, checkOptions, FLAG, TEXTS, VERSION } from './checks.ts';
 import type { Claim } from './claim.ts';
-import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
+import { isBoolean, isRecord, isRecords, isStrings, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
@@ -365,19 +364,12 @@ export class Audience {
   }
 }
 
-function isReaderPage(page: unknown): page is ReaderPage {
-  const isReader = (one: unknown): one is Reader =>
-    isRecord(one) && isList(one.keys, isString) && isList(one.bootFiles, isString);
-  return isRecord(page) && isList(page.readers, isReader) && (page.cursor === null || isString(page.cursor));
-}
-
-function isRequests(found: unknown): found is GuestRequests {
-  return (
-    isRecord(found) && [found.requests, found.silent, found.gaps].every((list) => isList(list, isRecord))
-  );
-}
-
-function isRollout(found: unknown): found is Rollout<AppliedState> {
-  if (!isRecord(found) || typeof found.complete !== 'boolean' || !isRecord(found.counts)) return false;
-  return isList(found.hosts, isRecord) && isList(found.silent, isRecord);
-}
+const isReader = shapeOf<Reader>({ keys: isStrings, bootFiles: isStrings });
+const isReaderPage = shapeOf<ReaderPage>({ readers: listOf(isReader), cursor: isTextOrNull });
+const isRequests = shapeOf<GuestRequests>({ requests: isRecords, silent: isRecords, gaps: isRecords });
+const isRollout = shapeOf<Rollout<AppliedState>>({
+  complete: isBoolean,
+  counts: isRecord,
+  hosts: isRecords,
+  silent: isRecords,
+});

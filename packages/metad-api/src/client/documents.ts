@@ -1,5 +1,21 @@
 // The JSON documents of the manage API's data, history and batch routes, and the type guards that check a node's response.
 
+import {
+  type Guard,
+  isBoolean,
+  isNumber,
+  isRecord,
+  isRecords,
+  isString,
+  isStrings,
+  isTextOrNull,
+  listOf,
+  mapOf,
+  nullable,
+  optional,
+  shapeOf,
+} from './guards.ts';
+
 /** A document to write. A node stores strings: `1` becomes `"1"`, and an array an object with the keys 0, 1, … */
 export type JsonValue =
   null | boolean | number | string | readonly JsonValue[] | { readonly [name: string]: JsonValue };
@@ -196,183 +212,6 @@ export interface HiddenPage {
   readonly cursor: string | null;
 }
 
-export function isHiddenPage(document: unknown): document is HiddenPage {
-  return (
-    isRecord(document) &&
-    isRecord(document.values) &&
-    Object.values(document.values).every(isTextOrNull) &&
-    isTextOrNull(document.cursor)
-  );
-}
-
-export function isNamePage(document: unknown): document is NamePage {
-  return (
-    isRecord(document) &&
-    isList(document.names, (name) => typeof name === 'string') &&
-    isTextOrNull(document.cursor)
-  );
-}
-
-export function isMatchPage(document: unknown): document is MatchPage {
-  return (
-    isRecord(document) &&
-    isLeafPage({ leaves: document.matches, cursor: document.cursor }) &&
-    isList(document.hidden ?? [], (path) => typeof path === 'string')
-  );
-}
-
-export function isHistoryPage(document: unknown): document is HistoryPage {
-  return (
-    isRecord(document) &&
-    isVersion(document.from) &&
-    isList(document.changes, isHistoryEntry) &&
-    (document.next === null || isVersion(document.next))
-  );
-}
-
-export function isChangePage(document: unknown): document is ChangePage {
-  return (
-    isRecord(document) &&
-    isVersion(document.next) &&
-    isList(document.changes, isHistoryEntry) &&
-    document.changes.every(({ changed }) => changed !== null)
-  );
-}
-
-export function isDiff(document: unknown): document is Diff {
-  return (
-    isRecord(document) &&
-    isVersion(document.from) &&
-    isVersion(document.to) &&
-    isList(document.changes, isChange) &&
-    isOptional(document.records, isRecordChanges) &&
-    typeof document.truncated === 'boolean'
-  );
-}
-
-export function isExplanation(document: unknown): document is Explanation {
-  return (
-    isRecord(document) &&
-    isVersion(document.version) &&
-    typeof document.ip === 'string' &&
-    typeof document.path === 'string' &&
-    isCount(document.rules) &&
-    isCount(document.mapping) &&
-    isList(document.branches, isBranch) &&
-    typeof document.truncated === 'boolean' &&
-    isRecord(document.answer) &&
-    typeof document.answer.status === 'number' &&
-    typeof document.answer.truncated === 'boolean'
-  );
-}
-
-export function isLeafPage(document: unknown): document is LeafPage {
-  return (
-    isRecord(document) &&
-    isRecord(document.leaves) &&
-    Object.values(document.leaves).every((value) => typeof value === 'string') &&
-    isTextOrNull(document.cursor)
-  );
-}
-
-function isHistoryEntry(entry: unknown): entry is HistoryEntry {
-  return (
-    isRecord(entry) &&
-    isVersion(entry.version) &&
-    typeof entry.time === 'string' &&
-    typeof entry.author === 'string' &&
-    typeof entry.undo === 'boolean' &&
-    (entry.changed === null || isList(entry.changed, isChange)) &&
-    isOptional(entry.records, isRecordChanges) &&
-    isOptional(entry.erased, (erased) => isList(erased, isRecord)) &&
-    isOptional(entry.within, (within) => isList(within, isKindAndPath))
-  );
-}
-
-function isKindAndPath(item: unknown): item is Pick<Change, 'kind' | 'path'> {
-  return isRecord(item) && typeof item.path === 'string' && isKind(item.kind);
-}
-
-function isKind(kind: unknown): kind is Change['kind'] {
-  return kind === 'rule' || kind === 'data' || kind === 'mapping';
-}
-
-function isChange(change: unknown): change is Change {
-  if (!isRecord(change) || typeof change.path !== 'string') return false;
-  const isContent = change.kind === 'rule' ? isRules : isTextOrNull;
-  return (
-    isKind(change.kind) && isContent(change.before) && (change.after === undefined || isContent(change.after))
-  );
-}
-
-function isRecordChanges(changes: unknown): boolean {
-  return (
-    Array.isArray(changes) &&
-    changes.every((one) => isRecord(one) && typeof one.kind === 'string' && typeof one.path === 'string')
-  );
-}
-
-function isBranch(branch: unknown): branch is ExplainedBranch {
-  return (
-    isRecord(branch) &&
-    typeof branch.path === 'string' &&
-    typeof branch.data === 'string' &&
-    isOptional(branch.key, isTextOrNull) &&
-    isOptional(branch.target, isTextOrNull) &&
-    isList(branch.leaves, isExplainedLeaf)
-  );
-}
-
-function isExplainedLeaf(leaf: unknown): leaf is ExplainedLeaf {
-  return (
-    isRecord(leaf) &&
-    typeof leaf.path === 'string' &&
-    typeof leaf.data === 'string' &&
-    typeof leaf.visible === 'boolean' &&
-    isOptional(leaf.rule, isRule) &&
-    isOptional(leaf.target, isRecord) &&
-    isOptional(leaf.reason, isTextOrNull)
-  );
-}
-
-export function isRecord(document: unknown): document is Readonly<Record<string, unknown>> {
-  return typeof document === 'object' && document !== null && !Array.isArray(document);
-}
-
-export function isList<T>(document: unknown, isItem: (item: unknown) => item is T): document is readonly T[] {
-  return Array.isArray(document) && document.every(isItem);
-}
-
-function isOptional(document: unknown, isGiven: (document: unknown) => boolean): boolean {
-  return document === undefined || isGiven(document);
-}
-
-export function isRules(document: unknown): boolean {
-  return document === null || isList(document, isRule);
-}
-
-export function isTextOrNull(document: unknown): document is string | null {
-  return document === null || typeof document === 'string';
-}
-
-function isVersion(document: unknown): document is number {
-  return typeof document === 'number' && Number.isSafeInteger(document) && document >= 0;
-}
-
-function isCount(document: unknown): boolean {
-  return document === null || typeof document === 'number';
-}
-
-export function isRuleSets(document: unknown): document is RuleSets {
-  if (typeof document !== 'object' || document === null || Array.isArray(document)) return false;
-  return Object.values(document).every((list: unknown) => Array.isArray(list) && list.every(isRule));
-}
-
-function isRule(rule: unknown): rule is AccessRule {
-  if (typeof rule !== 'object' || rule === null || !('path' in rule) || !('mode' in rule)) return false;
-  return typeof rule.path === 'string' && (rule.mode === 0 || rule.mode === 1);
-}
-
 /** What a condition is about. For rules, a host, a range or a profile, `path` is `/` followed by the name. */
 type ConditionTarget = {
   readonly path: string;
@@ -429,3 +268,88 @@ export interface Batch<Operation = BatchOperation> {
   /** If true, the batch may let a machine read a host or a profile of another tenant. */
   readonly expose?: boolean | undefined;
 }
+
+function isVersion(document: unknown): boolean {
+  return isNumber(document) && Number.isSafeInteger(document) && document >= 0;
+}
+
+const isRule = shapeOf<AccessRule>({ path: isString, mode: (mode) => mode === 0 || mode === 1 });
+export const isRules = nullable(listOf(isRule));
+export const isRuleSets = mapOf(listOf(isRule)) as Guard<RuleSets>;
+
+export const isLeafPage = shapeOf<LeafPage>({ leaves: mapOf(isString), cursor: isTextOrNull });
+export const isNamePage = shapeOf<NamePage>({ names: isStrings, cursor: isTextOrNull });
+export const isHiddenPage = shapeOf<HiddenPage>({ values: mapOf(isTextOrNull), cursor: isTextOrNull });
+export const isMatchPage = shapeOf<MatchPage>({
+  matches: mapOf(isString),
+  hidden: optional(isStrings),
+  cursor: isTextOrNull,
+});
+
+const isKindAndPath = shapeOf<Change>({
+  kind: (kind) => kind === 'rule' || kind === 'data' || kind === 'mapping',
+  path: isString,
+});
+
+function isChange(change: unknown): boolean {
+  if (!isKindAndPath(change)) return false;
+  const isContent = change.kind === 'rule' ? isRules : isTextOrNull;
+  return isContent(change.before) && optional(isContent)(change.after);
+}
+
+const isRecordChanges = optional(listOf(shapeOf<RecordChange>({ kind: isString, path: isString })));
+
+/** The fields that a diff and a preview have in common. */
+export const CHANGE_LIST = { changes: listOf(isChange), records: isRecordChanges, truncated: isBoolean };
+
+export const isDiff = shapeOf<Diff>({ from: isVersion, to: isVersion, ...CHANGE_LIST });
+
+const isHistoryEntry = shapeOf<HistoryEntry>({
+  version: isVersion,
+  time: isString,
+  author: isString,
+  undo: isBoolean,
+  changed: nullable(listOf(isChange)),
+  records: isRecordChanges,
+  erased: optional(isRecords),
+  within: optional(listOf(isKindAndPath)),
+});
+
+export const isHistoryPage = shapeOf<HistoryPage>({
+  from: isVersion,
+  changes: listOf(isHistoryEntry),
+  next: nullable(isVersion),
+});
+
+export const isChangePage = shapeOf<ChangePage>({
+  changes: listOf((entry) => isHistoryEntry(entry) && entry.changed !== null),
+  next: isVersion,
+});
+
+const isExplainedLeaf = shapeOf<ExplainedLeaf>({
+  path: isString,
+  data: isString,
+  visible: isBoolean,
+  rule: optional(isRule),
+  target: optional(isRecord),
+  reason: optional(isTextOrNull),
+});
+
+const isBranch = shapeOf<ExplainedBranch>({
+  path: isString,
+  data: isString,
+  key: optional(isTextOrNull),
+  target: optional(isTextOrNull),
+  leaves: listOf(isExplainedLeaf),
+});
+
+export const isExplanation = shapeOf<Explanation>({
+  version: isVersion,
+  ip: isString,
+  path: isString,
+  rules: nullable(isNumber),
+  mapping: nullable(isNumber),
+  branches: listOf(isBranch),
+  truncated: isBoolean,
+  answer: shapeOf<Explanation['answer']>({ status: isNumber, truncated: isBoolean }),
+});

@@ -1,4 +1,4 @@
-import { isString, warningDetailsOf } from './answer.ts';
+import { warningDetailsOf } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { checkOptions, FLAG } from './checks.ts';
 import type { Reach } from './delivery.ts';
@@ -6,14 +6,13 @@ import {
   type Batch,
   type BatchOperation,
   type BatchPatch,
+  CHANGE_LIST,
   type Diff,
-  isDiff,
-  isList,
-  isRecord,
   type JsonInput,
   type UndoBody,
 } from './documents.ts';
 import { segmentOf, targetOf } from './exchange.ts';
+import { isBoolean, isStrings, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
 import type { NetworkSettings, SessionMode } from './managed-records.ts';
 import type { Warned } from './problem-details.ts';
@@ -159,11 +158,4 @@ export class DryRuns {
 /** The response body of a preview. The version is in a header. */
 export type WritePreviewBody = Omit<WritePreview, 'version'>;
 
-function isPreview(document: unknown): document is WritePreviewBody {
-  return (
-    isRecord(document) &&
-    isDiff({ ...document, from: 0, to: 0 }) &&
-    isList(document.warnings, isString) &&
-    typeof document.undo === 'boolean'
-  );
-}
+const isPreview = shapeOf<WritePreviewBody>({ ...CHANGE_LIST, warnings: isStrings, undo: isBoolean });

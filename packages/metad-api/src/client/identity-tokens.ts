@@ -3,8 +3,8 @@ import { backdatingSeconds } from './backdating.ts';
 import { type CallOptions, call } from './call.ts';
 import { jsonOf } from './checks.ts';
 import type { Connection } from './connection.ts';
-import { isRecord } from './documents.ts';
 import type { NodeAnswer } from './exchange.ts';
+import { isRecord } from './guards.ts';
 import type { SigningAlgorithm } from './managed-identity.ts';
 import { MetadError } from './metad-error.ts';
 

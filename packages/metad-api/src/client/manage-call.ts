@@ -6,7 +6,6 @@ import {
   documentOf,
   done,
   isManagedValue,
-  isString,
   type MetadataState,
   refuseMetadataPort,
   tooOld,
@@ -29,6 +28,7 @@ import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connecti
 import { type DownloadPlan, download } from './download.ts';
 import { type NodeAnswer, type Outgoing, type Query, targetOf } from './exchange.ts';
 import { type FollowEvent, type FollowOptions, follow } from './follow.ts';
+import { type Guard, isString, shapeOf } from './guards.ts';
 import { MetadError } from './metad-error.ts';
 import type { Warned } from './problem-details.ts';
 import { unsupported } from './releases.ts';
@@ -464,12 +464,13 @@ export function expectState({ version, document }: ReadAnswer): MetadataState {
  * Throws when the document does not have the expected shape. Another attempt would get the same document. A null document
  * stands for status 404, which here means that the node does not have the route.
  */
-export function expectDocument<T>(
-  document: unknown,
-  isExpected: (document: unknown) => document is T,
-  expected: string,
-): T {
+export function expectDocument<T>(document: unknown, isExpected: Guard<T>, expected: string): T {
   if (isExpected(document)) return document;
   if (document === null) throw unsupported(`requests for ${expected}`);
   throw new MetadError('unavailable', `unexpected response: the body is not ${expected}`);
+}
+
+/** Like `expectDocument`, for the routes of `/v1/cluster`, which wrap their result in `Ok`. */
+export function expectOk<T>(document: unknown, isExpected: Guard<T>, expected: string): T {
+  return expectDocument(document, shapeOf<{ Ok: T }>({ Ok: isExpected }), expected).Ok;
 }

@@ -15,7 +15,6 @@ import {
   isDiff,
   isExplanation,
   isHistoryPage,
-  isRecord,
   isRuleSets,
   type JsonInput,
   type RuleSets,
@@ -24,6 +23,7 @@ import {
 import { DryRuns } from './dry-runs.ts';
 import { nameList, targetOf } from './exchange.ts';
 import type { FollowEvent, FollowOptions } from './follow.ts';
+import { isNumber, isString, shapeOf } from './guards.ts';
 import {
   expectDocument,
   expectState,
@@ -96,9 +96,7 @@ export interface ErasePreview {
   readonly hidden?: { readonly count: number; readonly erased: boolean };
 }
 
-function isErasePreview(document: unknown): document is ErasePreview {
-  return isRecord(document) && typeof document.path === 'string' && typeof document.versions === 'number';
-}
+const isErasePreview = shapeOf<ErasePreview>({ path: isString, versions: isNumber });
 
 export interface DiffQuery {
   /** The earlier of the two versions to compare. */

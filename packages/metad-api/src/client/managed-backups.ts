@@ -3,10 +3,10 @@ import type { BackupRecord, PlaceOfBackup } from './backup-places.ts';
 import type { CallOptions } from './call.ts';
 import { check, checkOptions, FLAG, TEXT } from './checks.ts';
 import { type ClusterStatus, knowledgeOf } from './cluster-status.ts';
-import { isRecord } from './documents.ts';
 import type { DownloadPlan } from './download.ts';
 import { targetOf } from './exchange.ts';
-import { expectDocument, type ManageCalls } from './manage-call.ts';
+import { isDefined, shapeOf } from './guards.ts';
+import { expectOk, type ManageCalls } from './manage-call.ts';
 import { MetadError } from './metad-error.ts';
 
 const LAST_BACKUP = '/v1/cluster/last-backup';
@@ -57,7 +57,7 @@ export class ManagedBackups {
    */
   async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
     const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP, knowledgeOf }, options);
-    return expectDocument(document, isBackupStatus, 'the last backup').Ok;
+    return expectOk(document, isBackupStatus, 'the last backup');
   }
 
   /**
@@ -93,6 +93,4 @@ type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup' | 'ba
   readonly disputed?: true;
 };
 
-function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {
-  return isRecord(document) && isRecord(document.Ok) && 'last_backup' in document.Ok;
-}
+const isBackupStatus = shapeOf<BackupStatus>({ last_backup: isDefined });

@@ -1,10 +1,10 @@
 import type { CallOptions } from './call.ts';
 import { AMOUNT, check, checkOptions, type Rule } from './checks.ts';
-import { type ClusterStatus, isStatusAnswer, isStatusList, knowledgeOf } from './cluster-status.ts';
-import { type Comparison, isComparisonAnswer } from './comparison.ts';
-import { isRecord } from './documents.ts';
+import { type ClusterStatus, isStatus, isStatusList, knowledgeOf } from './cluster-status.ts';
+import { type Comparison, isComparison } from './comparison.ts';
 import { segmentOf, targetOf } from './exchange.ts';
-import { expectDocument, type ManageCalls } from './manage-call.ts';
+import { isNumber, isRecord, isString, listOf, shapeOf } from './guards.ts';
+import { expectOk, type ManageCalls } from './manage-call.ts';
 import { ManagedBackups } from './managed-backups.ts';
 import { MetadError } from './metad-error.ts';
 import { isTooOld, OLDEST_RELEASE, UPGRADE_STEP } from './releases.ts';
@@ -119,7 +119,7 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'GET', target: '/v1/cluster/status', knowledgeOf },
       options,
     );
-    return expectSupported(expectDocument(document, isStatusAnswer, 'the status of a node').Ok);
+    return expectSupported(expectOk(document, isStatus, 'the status of a node'));
   }
 
   /** Reads the status of one node, and of all members that this node can reach. */
@@ -130,7 +130,7 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'GET', target: '/v1/cluster/members', knowledgeOf },
       options,
     );
-    const [asked, ...others] = expectDocument(document, isStatusList, 'a list of members').Ok;
+    const [asked, ...others] = expectOk(document, isStatusList, 'a list of members');
     return { asked: expectSupported(asked), others };
   }
 
@@ -182,13 +182,13 @@ export class ManagedCluster extends ManagedBackups {
       },
       options,
     );
-    return expectDocument(document, isNewInvitation, 'an invitation').Ok;
+    return expectOk(document, isNewInvitation, 'an invitation');
   }
 
   /** Lists the invitations with which learners join the cluster, oldest first. The secrets are not returned. */
   async invitations(options: CallOptions = {}): Promise<readonly Invitation[]> {
     const document = await this.#calls.ask({ method: 'GET', target: INVITATIONS }, options);
-    return expectDocument(document, isInvitationList, 'a list of invitations').Ok;
+    return expectOk(document, listOf(isInvitation), 'a list of invitations');
   }
 
   /** Revokes an invitation. Learners that have already joined with the invitation stay members. */
@@ -198,7 +198,7 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'DELETE', target, hasAuthor: true, hasKey: true },
       options,
     );
-    return expectDocument(document, isInvitation, 'an invitation').Ok;
+    return expectOk(document, isInvitation, 'an invitation');
   }
 
   /**
@@ -230,7 +230,7 @@ export class ManagedCluster extends ManagedBackups {
   async takeSnapshot(options: CallOptions = {}): Promise<Snapshot> {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
     const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...checkOptions(options) });
-    return expectDocument(document, isSnapshot, 'a description of a snapshot').Ok;
+    return expectOk(document, isSnapshot, 'a description of a snapshot');
   }
 
   /**
@@ -244,7 +244,7 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'POST', target: '/v1/cluster/compare', body: trust === undefined ? {} : { trust } },
       { ...SNAPSHOT_LIMITS, ...options },
     );
-    return expectDocument(document, isComparisonAnswer, 'the result of a consistency check').Ok;
+    return expectOk(document, isComparison, 'the result of a consistency check');
   }
 
   /** Compacts the database files of the responding node to release unused disk space. Returns the size of the files in bytes. */
@@ -253,7 +253,7 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'POST', target: '/v1/cluster/shrink' },
       { ...SNAPSHOT_LIMITS, ...checkOptions(options) },
     );
-    return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
+    return expectOk(document, isFileSizes, 'the sizes of files');
   }
 
   /**
@@ -267,7 +267,7 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'POST', target: '/v1/cluster/debug', body: { duration_ms: durationMs }, isWrite: false },
       { ...options, timeoutMs, attemptTimeoutMs: timeoutMs },
     );
-    return expectDocument(document, isDiagnostics, 'the diagnostics of a node').Ok;
+    return expectOk(document, isDiagnostics, 'the diagnostics of a node');
   }
 
   async #change(
@@ -297,26 +297,8 @@ function expectSupported(status: ClusterStatus): ClusterStatus {
   );
 }
 
-function isInvitation(document: unknown): document is { readonly Ok: Invitation } {
-  return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.id === 'string';
-}
-
-function isNewInvitation(document: unknown): document is { readonly Ok: NewInvitation } {
-  return isInvitation(document) && 'invitation' in document.Ok;
-}
-
-function isInvitationList(document: unknown): document is { readonly Ok: readonly Invitation[] } {
-  return isRecord(document) && Array.isArray(document.Ok);
-}
-
-function isSnapshot(document: unknown): document is { readonly Ok: Snapshot } {
-  return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.version === 'number';
-}
-
-function isDiagnostics(document: unknown): document is { readonly Ok: NodeDiagnostics } {
-  return isRecord(document) && isRecord(document.Ok) && isRecord(document.Ok.http);
-}
-
-function isFileSizes(document: unknown): document is { readonly Ok: FileSizes } {
-  return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.bytes === 'number';
-}
+const isInvitation = shapeOf<Invitation>({ id: isString });
+const isNewInvitation = shapeOf<NewInvitation>({ id: isString, invitation: isString });
+const isSnapshot = shapeOf<Snapshot>({ version: isNumber });
+const isDiagnostics = shapeOf<NodeDiagnostics>({ http: isRecord });
+const isFileSizes = shapeOf<FileSizes>({ bytes: isNumber });

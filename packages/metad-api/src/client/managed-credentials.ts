@@ -1,6 +1,6 @@
 import { check, checkOptions, SCALAR } from './checks.ts';
-import { isRecord, isTextOrNull } from './documents.ts';
 import { segmentOf, targetOf } from './exchange.ts';
+import { isRecord, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -106,24 +106,20 @@ function targetOfName(name: string, keep?: 'newest'): string {
 /** The response body of `PUT /v1/credentials/NAME`. */
 export type CreatedCredentialBody = ManagedCredential & { readonly token?: string };
 
-function isCredential(document: unknown): document is CreatedCredentialBody {
-  if (typeof document !== 'object' || document === null) return false;
-  return 'name' in document && 'scopes' in document && 'expires' in document;
-}
+const isCredential = shapeOf<CreatedCredentialBody>({
+  name: isString,
+  scopes: isRecord,
+  expires: isTextOrNull,
+});
 
 /** The response body of `GET /v1/whoami`. The version is in a header. */
 export type OwnCredentialBody = Omit<OwnCredential, 'version'>;
 
-function isOwnCredential(document: unknown): document is OwnCredentialBody {
-  return isRecord(document) && isTextOrNull(document.name) && isRecord(document.scopes);
-}
+const isOwnCredential = shapeOf<OwnCredentialBody>({ name: isTextOrNull, scopes: isRecord });
 
 /** The response body of `GET /v1/credentials`. */
 export interface CredentialListBody {
   readonly credentials: readonly ManagedCredential[];
 }
 
-function isCredentialList(document: unknown): document is CredentialListBody {
-  if (typeof document !== 'object' || document === null || !('credentials' in document)) return false;
-  return Array.isArray(document.credentials) && document.credentials.every(isCredential);
-}
+const isCredentialList = shapeOf<CredentialListBody>({ credentials: listOf(isCredential) });

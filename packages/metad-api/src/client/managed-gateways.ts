@@ -2,7 +2,6 @@ import type { CallOptions } from './call.ts';
 import { check, checkOptions, FIELDS } from './checks.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import type { DriveState } from './delivery-vms.ts';
-import { isList, isRecord } from './documents.ts';
 import { segmentOf, targetOf } from './exchange.ts';
 import type {
   AssignedNetwork,
@@ -11,6 +10,7 @@ import type {
   AssignmentStatus,
   SkippedGateway,
 } from './gateway-assignments.ts';
+import { isNumber, isString, listOf, shapeOf } from './guards.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -331,34 +331,17 @@ function notApplied(gateways: readonly GatewayStatus[]): MetadError {
   );
 }
 
-function isAssignmentResult(document: unknown): document is AssignmentResult {
-  return isRecord(document) && Array.isArray(document.gateways) && typeof document.revision === 'number';
-}
-
 function statusTargetOf(name: string): string {
   return targetOf(STATUS_PATH, `/${segmentOf(name)}`, {});
-}
-
-function isStatus(document: unknown): document is GatewayStatus {
-  return isRecord(document) && typeof document.name === 'string' && Array.isArray(document.problems);
-}
-
-function isStatusList(document: unknown): document is GatewayStatusList {
-  return isRecord(document) && isList(document.gateways, isStatus);
-}
-
-function isDetails(document: unknown): document is GatewayDetails {
-  return isRecord(document) && Array.isArray(document.nics) && isStatus(document);
 }
 
 function targetOfName(name: string, keep?: 'newest'): string {
   return targetOf('/v1/gateways', `/${segmentOf(name)}`, { keep });
 }
 
-function isGateway(document: unknown): document is ManagedGatewayKey {
-  return isRecord(document) && typeof document.name === 'string' && Array.isArray(document.networks);
-}
-
-function isGatewayList(document: unknown): document is GatewayListBody {
-  return isRecord(document) && isList(document.gateways, isGateway);
-}
+const isGateway = shapeOf<ManagedGatewayKey>({ name: isString, networks: Array.isArray });
+const isGatewayList = shapeOf<GatewayListBody>({ gateways: listOf(isGateway) });
+const isAssignmentResult = shapeOf<AssignmentResult>({ gateways: Array.isArray, revision: isNumber });
+const isStatus = shapeOf<GatewayStatus>({ name: isString, problems: Array.isArray });
+const isStatusList = shapeOf<GatewayStatusList>({ gateways: listOf(isStatus) });
+const isDetails = shapeOf<GatewayDetails>({ name: isString, problems: Array.isArray, nics: Array.isArray });

@@ -1,11 +1,10 @@
 import { toBase64 } from '#platform';
-import { isString } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { check, checkOptions, FIELDS, FLAG } from './checks.ts';
 import type { HostCondition } from './delivery-vms.ts';
 import type { JsonInput } from './documents.ts';
-import { isList, isRecord } from './documents.ts';
 import { segmentOf, targetOf } from './exchange.ts';
+import { isRecord, isRecords, isString, isStrings, mapOf, optional, shapeOf } from './guards.ts';
 import type { HostMemberChanges, HostMembers } from './host-members.ts';
 import {
   expectDocument,
@@ -15,8 +14,8 @@ import {
   type WriteResult,
 } from './manage-call.ts';
 import {
+  GRANT_FIELDS,
   type Grant,
-  isGrant,
   ManagedRecords,
   type Mapping,
   type PageOptions,
@@ -233,9 +232,7 @@ const ORPHANS_TIMEOUT_MS = 60_000;
 /** A node may wait 30 seconds for its gateways. */
 const ORPHANS_ATTEMPT_MS = 45_000;
 
-function isOrphanList(document: unknown): document is OrphanList {
-  return isRecord(document) && isList(document.hosts, isRecord);
-}
+const isOrphanList = shapeOf<OrphanList>({ hosts: isRecords });
 
 /** The hosts, in byte order of their names: `manage.hosts`. */
 export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, HostListOptions> {
@@ -366,24 +363,21 @@ function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): HostBody['clou
   );
 }
 
-export function isHost(host: unknown): host is ManagedHost {
-  return (
-    isGrant(host) &&
-    [host.name, host.id, host.instanceId].every(isString) &&
-    [host.addresses, host.macs ?? [], host.networks, host.profiles ?? [], host.files].every((list) =>
-      isList(list, isString),
-    ) &&
-    (host.identity === undefined || isIdentity(host.identity)) &&
-    [host.differs, host.macsDiffer ?? {}].every(
-      (grants) => isRecord(grants) && Object.values(grants).every(isGrant),
-    )
-  );
-}
+const isGrants = mapOf(shapeOf<Grant>(GRANT_FIELDS));
 
-function isIdentity(identity: unknown): identity is HostIdentity {
-  return isRecord(identity) && isList(identity.audiences, isString) && isRecord(identity.claims);
-}
+export const isHost = shapeOf<ManagedHost>({
+  ...GRANT_FIELDS,
+  name: isString,
+  id: isString,
+  instanceId: isString,
+  addresses: isStrings,
+  macs: optional(isStrings),
+  networks: isStrings,
+  profiles: optional(isStrings),
+  files: isStrings,
+  identity: optional(shapeOf<HostIdentity>({ audiences: isStrings, claims: isRecord })),
+  differs: isGrants,
+  macsDiffer: optional(isGrants),
+});
 
-export function isUnnamedClient(client: unknown): client is UnnamedClient {
-  return isGrant(client) && typeof client.address === 'string';
-}
+export const isUnnamedClient = shapeOf<UnnamedClient>({ ...GRANT_FIELDS, address: isString });

@@ -1,7 +1,6 @@
-import { isString } from './answer.ts';
 import { checkOptions } from './checks.ts';
-import { isList, isRecord } from './documents.ts';
 import { segmentOf, targetOf } from './exchange.ts';
+import { isRecords, isString, nullable, shapeOf } from './guards.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -119,15 +118,12 @@ export class ManagedIdentity {
   }
 }
 
-function isIdentityState(state: unknown): state is IdentityState {
-  return (
-    isRecord(state) &&
-    (state.settings === null || (isRecord(state.settings) && isString(state.settings.issuer))) &&
-    isList(state.keys, isRecord)
-  );
-}
+const isIdentityState = shapeOf<IdentityState>({
+  settings: nullable(shapeOf<IssuerSettings>({ issuer: isString })),
+  keys: isRecords,
+});
 
-function isDiscovery(found: unknown): found is Discovery {
-  if (!isRecord(found) || !isRecord(found.configuration) || !isRecord(found.keySet)) return false;
-  return isString(found.configuration.issuer) && isList(found.keySet.keys, isRecord);
-}
+const isDiscovery = shapeOf<Discovery>({
+  configuration: shapeOf<Discovery['configuration']>({ issuer: isString }),
+  keySet: shapeOf<Discovery['keySet']>({ keys: isRecords }),
+});

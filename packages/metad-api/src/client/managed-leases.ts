@@ -1,8 +1,9 @@
 import type { CallOptions } from './call.ts';
 import { AMOUNT, check, checkOptions, TEXT } from './checks.ts';
-import { isList, isRecord, isTextOrNull } from './documents.ts';
 import { targetOf } from './exchange.ts';
+import { isNumber, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
+import { type PageBody } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
 
@@ -112,11 +113,7 @@ export class ManagedLeases {
 
   async #page(path: string, query: { limit: number; cursor?: string | null }, options: ManageReadOptions) {
     const { document } = await this.#calls.get('/v1/leases', path, query, options);
-    const { leases, cursor } = expectDocument(document, isRecord, 'leases');
-    return {
-      leases: expectDocument(leases, (items) => isList(items, isLease), 'leases'),
-      cursor: expectDocument(cursor, isTextOrNull, 'leases'),
-    };
+    return expectDocument(document, isPage, 'leases');
   }
 
   #hold(lease: Lease, firstDeadline: number): HeldLease {
@@ -173,11 +170,10 @@ function hasRemedy(error: unknown, remedy: 'waitForLease' | 'acquireLease'): boo
   return error instanceof MetadError && error.details?.remedy === remedy;
 }
 
-function isLease(document: unknown): document is Lease {
-  const { name, id, token, ttl } = Object(document);
-  return typeof name === 'string' && typeof id === 'string' && Number.isInteger(token) && ttl > 0;
-}
-
-function isAcquired(document: unknown): document is AcquiredBody {
-  return isLease(document) && Object(document).validFor > 0;
-}
+const isPositive = (value: unknown) => isNumber(value) && value > 0;
+const LEASE_FIELDS = { name: isString, id: isString, token: Number.isInteger, ttl: isPositive };
+const isAcquired = shapeOf<AcquiredBody>({ ...LEASE_FIELDS, validFor: isPositive });
+const isPage = shapeOf<PageBody<'leases', Lease>>({
+  leases: listOf(shapeOf<Lease>(LEASE_FIELDS)),
+  cursor: isTextOrNull,
+});

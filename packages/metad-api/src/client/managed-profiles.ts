@@ -1,5 +1,5 @@
-import { isString } from './answer.ts';
-import { isList, isRecord, type JsonInput } from './documents.ts';
+import { type JsonInput } from './documents.ts';
+import { isNumber, isString, isStrings, shapeOf } from './guards.ts';
 import type { ManageCalls, WriteResult } from './manage-call.ts';
 import {
   type BootFile,
@@ -63,11 +63,4 @@ export class ManagedProfiles extends ManagedFileOwners<ManagedProfile, ProfileSe
   }
 }
 
-function isProfile(profile: unknown): profile is ManagedProfile {
-  return (
-    isRecord(profile) &&
-    isString(profile.name) &&
-    isList(profile.files, isString) &&
-    typeof profile.hosts === 'number'
-  );
-}
+const isProfile = shapeOf<ManagedProfile>({ name: isString, files: isStrings, hosts: isNumber });

@@ -1,6 +1,7 @@
 import { check, checkOptions, TEXT } from './checks.ts';
-import { type AccessRule, isList, isRecord, isRules, isTextOrNull } from './documents.ts';
+import { type AccessRule, isRules } from './documents.ts';
 import { type Query, segmentOf, targetOf } from './exchange.ts';
+import { type Guard, isRecord, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
 import { MetadError } from './metad-error.ts';
@@ -69,7 +70,7 @@ export type PageBody<Name extends string, Item> = Pick<Page<Item>, 'cursor'> & {
 interface Collection<Item, Options> {
   /** The path below `/v1`, and the field of a page that has the items. */
   readonly name: string;
-  readonly isItem: (document: unknown) => document is Item;
+  readonly isItem: Guard<Item>;
   readonly filtersOf?: (options: Partial<Options>) => Query;
   /** Checks the name of an item. Default: it must be one segment. */
   readonly pathOf?: (name: string) => string;
@@ -94,12 +95,9 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
     const parameters = { ...filtersOf?.(options), limit, cursor };
     const { document, version } = await this.calls.get('/v1', name, parameters, options);
     const expected = `a page of ${name}`;
-    const page = expectDocument(document, isRecord, expected);
-    return {
-      items: expectDocument(page[name], (items) => isList(items, isItem), expected),
-      cursor: expectDocument(page.cursor, isTextOrNull, expected),
-      version,
-    };
+    const page = expectDocument(document, hasCursor, expected);
+    const items = expectDocument(Object(page)[name], listOf(isItem), expected);
+    return { items, cursor: page.cursor, version };
   }
 
   /**
@@ -157,13 +155,13 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
   }
 }
 
-export function isGrant(document: unknown): document is Grant & Readonly<Record<string, unknown>> {
-  return isRecord(document) && isRecord(document.mapping) && isRules(document.rules);
-}
+const hasCursor = shapeOf<Pick<Page<unknown>, 'cursor'>>({ cursor: isTextOrNull });
+
+export const GRANT_FIELDS = { mapping: isRecord, rules: isRules };
 
 export const RANGES: Collection<ManagedRange, RangeListOptions> = {
   name: 'ranges',
-  isItem: (item): item is ManagedRange => isGrant(item) && typeof item.range === 'string',
+  isItem: shapeOf<ManagedRange>({ ...GRANT_FIELDS, range: isString }),
   filtersOf: ({ network }) => ({ network }),
   pathOf: (range) => {
     if (/^[^/]+\/[^/]+$/.test(range)) return range;
@@ -175,5 +173,5 @@ export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
   name: 'networks',
   // Without `hold`, a node of release 0.10.0 leaves the setting `holdUnregistered` out of the list.
   filtersOf: () => ({ hold: 'true' }),
-  isItem: (item): item is ManagedNetwork => isRecord(item) && typeof item.name === 'string',
+  isItem: shapeOf<ManagedNetwork>({ name: isString }),
 };

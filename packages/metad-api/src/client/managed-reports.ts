@@ -1,5 +1,4 @@
-import { isString } from './answer.ts';
-import { isList, isRecord } from './documents.ts';
+import { isString, isStrings, nullable, shapeOf } from './guards.ts';
 import type { ManagedRecords } from './managed-records.ts';
 
 interface Origin {
@@ -39,15 +38,11 @@ export interface HostReport {
  */
 export type ManagedReports = Pick<ManagedRecords<HostReport, never>, 'page' | 'list' | 'get' | 'delete'>;
 
-export const REPORTS = { name: 'reports', isItem: isReport };
+const isReport = shapeOf<HostReport>({
+  name: isString,
+  addresses: isStrings,
+  boot: nullable(shapeOf<NonNullable<HostReport['boot']>>({ keys: isStrings })),
+  password: nullable(shapeOf<NonNullable<HostReport['password']>>({ encrypted: isString })),
+});
 
-function isReport(report: unknown): report is HostReport {
-  if (!isRecord(report)) return false;
-  const { name, addresses, boot, password } = report;
-  return (
-    isString(name) &&
-    isList(addresses, isString) &&
-    (boot === null || (isRecord(boot) && isList(boot.keys, isString))) &&
-    (password === null || (isRecord(password) && isString(password.encrypted)))
-  );
-}
+export const REPORTS = { name: 'reports', isItem: isReport };

@@ -1,5 +1,5 @@
 import { toBase64 } from '#platform';
-import { isString, type MetadataState } from './answer.ts';
+import { type MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { check, checkOptions, checkWriteOptions, FLAG, FUNCTION, OBJECT, TEXTS, VERSION } from './checks.ts';
 import {
@@ -11,6 +11,7 @@ import {
   type LeafPage,
 } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
+import { isString } from './guards.ts';
 import {
   expectDocument,
   expectState,
