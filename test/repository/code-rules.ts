@@ -145,7 +145,7 @@ export const SOURCE_RULES: readonly Rule[] = [
     breaches: (files) => sourcesThat(files, ({ text }) => hasUntiedSchemas(text)),
     refuses: eachAt(
       'packages/metad-api/src/features/disks/disk-routes.ts',
-      "createRoute({ responses: { 200: response('The disk', documentContent(z.object({ bytes }))) } });",
+      "createRoute({ responses: documentResponses('The disk', z.object({ bytes })) });",
       'createRoute({ request: { body: jsonBody(DISK) } });',
     ),
   },
@@ -187,7 +187,7 @@ export const TEST_RULES: readonly Rule[] = [
 ];
 
 function hasUntiedSchemas(text: string): boolean {
-  const hasJson = /\b(?:documentContent|contentOf|jsonBody)\(|'application\/json':/.test(text);
+  const hasJson = /\b(?:documentResponses|contentOf|jsonBody)\(|'application\/json':/.test(text);
   const isTied = /\bsatisfies (?:Wide)?(?:Shape|Schema)Of<|Not tied: /.test(text);
   return text.includes('createRoute(') && hasJson && !isTied;
 }

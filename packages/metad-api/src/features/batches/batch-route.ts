@@ -19,7 +19,7 @@ import {
   readPath,
   splitTarget,
 } from '../../core/http/target.ts';
-import { type ManageParts, WRITE_QUERY } from '../../core/manage/base/common.ts';
+import type { ManageParts } from '../../core/manage/base/common.ts';
 import { notAnAddress } from '../../core/manage/commands/named-network.ts';
 import { deleteRules, setRules } from '../../core/manage/commands/rule-commands.ts';
 import { findSuspectCondition } from '../../core/manage/commands/suspect-paths.ts';
@@ -32,7 +32,7 @@ import {
 } from '../../core/manage/commands/tree-commands.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { Merged, Untyped, WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp } from '../../core/routing/context.ts';
@@ -158,11 +158,7 @@ export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: ManagePart
       'Write data, mappings, rules, hosts, profiles and ranges together: all operations are applied, or none',
     ...needs(['write', 'rules', 'addresses'], { byPath: true }),
     middleware: refuseConditions,
-    request: {
-      query: WRITE_QUERY,
-      headers: WRITE_HEADERS,
-      body: jsonBody(jsonDescribedBy(batchOf(CONDITION, OPERATION))),
-    },
+    request: { ...WRITE_REQUEST, body: jsonBody(jsonDescribedBy(batchOf(CONDITION, OPERATION))) },
     responses: WRITE_RESPONSES,
   });
   const preview = previewOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });

@@ -18,22 +18,21 @@ import {
 } from '../../core/credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
-import { readExpiry } from '../../core/http/expiry.ts';
+import { checkExpiry, EXPECTED_EXPIRY } from '../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import { DOT_NAME, findPathProblem, findWrittenExcess } from '../../core/http/target.ts';
 import {
   answerDocument,
   documentAnswer,
-  documentContent,
-  FORMAT_QUERY,
+  documentResponses,
   type ManageParts,
   READ_QUERY,
-  WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import {
   confirmRepeat,
+  REVOCATION_REQUEST,
   requestKeyOf,
-  WRITE_HEADERS,
+  WRITE_REQUEST,
   WRITE_RESPONSES,
   write,
 } from '../../core/manage/write/write.ts';
@@ -43,7 +42,7 @@ import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp } from '../../core/routing/context.ts';
 import { FEW_VALUES } from '../../core/routing/json-shape.ts';
 import { respond } from '../../core/routing/respond.ts';
-import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, type ShapeOf } from '../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../core/sort.ts';
 import type { Steps } from '../../core/steps.ts';
 import { createToken, removalOf } from './tokens.ts';
@@ -72,10 +71,9 @@ const SCOPES_SCHEMA = z
   } satisfies ShapeOf<CredentialScopes>)
   .meta({ id: 'Scopes' });
 
-const EXPIRES = 'expected a date such as "2027-01-31", a duration such as "90d" or "12h", or null';
 const BODY = z.strictObject({
   scopes: SCOPES_SCHEMA,
-  expires: z.string(EXPIRES).nullable().default(null),
+  expires: z.string(EXPECTED_EXPIRY).nullable().default(null),
   certificate: z.boolean().default(false),
 } satisfies ShapeOf<NewCredential>);
 
@@ -116,12 +114,10 @@ function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
     summary: "Show the name and the scopes of the sender's own credential",
     ...needs(SCOPES, { byPath: true }),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: {
-      200: response(
-        "The caller's credential. The name is null for the manage token, and if the port requires no authentication",
-        documentContent(OWN_CREDENTIAL),
-      ),
-    },
+    responses: documentResponses(
+      "The caller's credential. The name is null for the manage token, and if the port requires no authentication",
+      OWN_CREDENTIAL,
+    ),
   });
   addRoute(app, route, async (c) => {
     const { http, search, identity, form } = c.var;
@@ -141,7 +137,7 @@ function listRoute(app: PortApp, { freshness, scheduler }: ManageParts): void {
     summary: 'List the credentials, without their tokens',
     ...needs(['admin']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('All credentials, sorted by name', documentContent(LIST)) },
+    responses: documentResponses('All credentials, sorted by name', LIST),
   });
   addRoute(app, route, async (c) => {
     const { http, search } = c.var;
@@ -160,13 +156,9 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: (
     summary:
       'Create a token, or authorize a client certificate. Existing tokens with the same name stay valid',
     ...needs(['admin']),
-    request: {
-      query: WRITE_QUERY,
-      headers: WRITE_HEADERS,
-      body: jsonBody(BODY),
-    },
+    request: { ...WRITE_REQUEST, body: jsonBody(BODY) },
     'x-max-body-values': FEW_VALUES,
-    responses: { 200: response('The credential. Its token is never shown again', documentContent(CREATED)) },
+    responses: documentResponses('The credential. Its token is never shown again', CREATED),
   });
   addRoute(app, route, async (c) => {
     const { identity } = c.var;
@@ -201,15 +193,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
     summary:
       'Revoke all credentials with this name. With keep=newest, revoke only the tokens that are older than the newest token',
     ...needs(['admin']),
-    request: {
-      query: queryOf(
-        z.object({
-          keep: z.literal('newest', 'expected "newest"').optional(),
-          ...FORMAT_QUERY,
-        }),
-      ),
-      headers: WRITE_HEADERS,
-    },
+    request: REVOCATION_REQUEST,
     responses: WRITE_RESPONSES,
   });
   addRoute(app, route, async (c) => {
@@ -252,11 +236,8 @@ function readCredential(
   const now = clusterTimeOf(replica);
   const name = path.slice(1);
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name)) return refuse(badRequest(nameProblem(name)));
-  const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
-  if (Number.isNaN(expiresAt))
-    return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
-  if (expiresAt !== null && expiresAt <= now)
-    return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
+  const expiry = checkExpiry(body.expires, now);
+  if (expiry.type === 'problem') return expiry;
   const scopes: Record<string, readonly string[]> = {};
   for (const [scope, given] of Object.entries(body.scopes)) {
     if (given === undefined) continue;
@@ -274,7 +255,7 @@ function readCredential(
   }
   if (Object.keys(scopes).length === 0)
     return refuse(badRequest(`scopes: specify at least one of ${SCOPES.join(', ')}`));
-  return ok({ name, scopes, createdAt: now, expiresAt });
+  return ok({ name, scopes, createdAt: now, expiresAt: expiry.value });
 }
 
 function nameProblem(name: string): string {

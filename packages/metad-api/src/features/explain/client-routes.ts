@@ -10,7 +10,7 @@ import { findPathProblem } from '../../core/http/target.ts';
 import {
   answerDocument,
   contentOf,
-  documentContent,
+  documentResponses,
   LIMIT,
   pageSize,
   READ_QUERY,
@@ -119,12 +119,10 @@ function explainRoute(app: PortApp, parts: SessionRouteParts): void {
     request: {
       query: queryOf(CLIENT_QUERY.extend({ path: z.string().default('/'), limit: LIMIT.optional() })),
     },
-    responses: {
-      200: response(
-        'The branches of the data that the path refers to, and the rules that allow or forbid each value',
-        documentContent(EXPLANATION),
-      ),
-    },
+    responses: documentResponses(
+      'The branches of the data that the path refers to, and the rules that allow or forbid each value',
+      EXPLANATION,
+    ),
   });
   addRoute(app, route, async (c) => {
     const { http, search } = c.var;

@@ -5,14 +5,14 @@ import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry
 import type { Identity } from '../../core/credentials/credential.ts';
 import { ok } from '../../core/http/problem.ts';
 import { detailsOf, textOf, type Warning } from '../../core/http/warning-list.ts';
-import { documentAnswer, documentContent, FORMAT_QUERY } from '../../core/manage/base/common.ts';
+import { documentAnswer, documentResponses, FORMAT_QUERY } from '../../core/manage/base/common.ts';
 import { DETAILS } from '../../core/manage/base/details-schema.ts';
 import type { CheckedWrite } from '../../core/manage/base/write-plan.ts';
 import { problemOf } from '../../core/manage/write/write-problems.ts';
 import { type Document, documentOf, record } from '../../core/render/document.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import type { Result } from '../../core/routing/context.ts';
-import { queryOf, response, type ShapeOf, SWITCH } from '../../core/routing/schemas.ts';
+import { queryOf, type ShapeOf, SWITCH } from '../../core/routing/schemas.ts';
 import { inTurns } from '../../core/scheduler.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
@@ -62,45 +62,39 @@ const EFFECT = z.object({
   losses: VALUES,
 } satisfies ShapeOf<AccessEffect>);
 
-const PREVIEW_RESPONSES = {
-  200: response(
-    'What the write would do. Nothing is written. If the write would be refused, so is its preview',
-    documentContent(
-      z
-        .object({
-          changes: z
-            .array(CHANGE)
-            .describe('The changes that the write would make, limited to those that the caller may read'),
-          records: RECORDS,
-          truncated: z.boolean().describe('Whether there are more changes than these'),
-          warnings: z.array(z.string()),
-          warningDetails: z
-            .array(z.union([DETAILS, z.null()]))
-            .optional()
-            .describe('The details of each item in `warnings`. Absent if no warning has details'),
-          undo: z.boolean().describe('Whether the write could be undone'),
-          reach: REACH.optional().describe(
-            'How many hosts, addresses and ranges the write affects. Present with `reach=true`, if the caller may read hosts and rules',
-          ),
-          effects: z
-            .array(EFFECT)
-            .optional()
-            .describe('With `reach`: the existing values that each client would gain or lose access to'),
-          effectsTruncated: z
-            .boolean()
-            .optional()
-            .describe('Whether `effects` is incomplete, because too many mappings and rules change'),
-          emptyTargets: z
-            .array(z.string())
-            .optional()
-            .describe(
-              'With `reach`: up to 20 paths that mappings would newly point to, but that have no data',
-            ),
-        } satisfies WideShapeOf<WritePreviewBody>)
-        .meta({ id: 'WritePreview' }),
-    ),
-  ),
-};
+const PREVIEW_RESPONSES = documentResponses(
+  'What the write would do. Nothing is written. If the write would be refused, so is its preview',
+  z
+    .object({
+      changes: z
+        .array(CHANGE)
+        .describe('The changes that the write would make, limited to those that the caller may read'),
+      records: RECORDS,
+      truncated: z.boolean().describe('Whether there are more changes than these'),
+      warnings: z.array(z.string()),
+      warningDetails: z
+        .array(z.union([DETAILS, z.null()]))
+        .optional()
+        .describe('The details of each item in `warnings`. Absent if no warning has details'),
+      undo: z.boolean().describe('Whether the write could be undone'),
+      reach: REACH.optional().describe(
+        'How many hosts, addresses and ranges the write affects. Present with `reach=true`, if the caller may read hosts and rules',
+      ),
+      effects: z
+        .array(EFFECT)
+        .optional()
+        .describe('With `reach`: the existing values that each client would gain or lose access to'),
+      effectsTruncated: z
+        .boolean()
+        .optional()
+        .describe('Whether `effects` is incomplete, because too many mappings and rules change'),
+      emptyTargets: z
+        .array(z.string())
+        .optional()
+        .describe('With `reach`: up to 20 paths that mappings would newly point to, but that have no data'),
+    } satisfies WideShapeOf<WritePreviewBody>)
+    .meta({ id: 'WritePreview' }),
+);
 
 /** Declares the preview route of a write route. */
 export function previewOf<Route extends { readonly summary: string; readonly request: object }>(

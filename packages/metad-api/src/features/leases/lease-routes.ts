@@ -2,7 +2,6 @@ import { createRoute } from '@hono/zod-openapi';
 import { MAX_LEASE_MS, type StoredLease } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { AcquireBody, AcquiredBody, Lease } from '../../client/managed-leases.ts';
-import type { PageBody } from '../../client/managed-records.ts';
 import { isAuthor } from '../../core/credentials/author.ts';
 import { answerOf } from '../../core/http/answer.ts';
 import { NO_STORE } from '../../core/http/headers.ts';
@@ -10,35 +9,26 @@ import { ok } from '../../core/http/problem.ts';
 import {
   cursorOf,
   documentAnswer,
-  documentContent,
+  documentResponses,
   FORMAT_QUERY,
   LIMIT,
   type ManageParts,
+  pageSchema,
   pageSize,
   READ_QUERY,
-  WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { findReadLack } from '../../core/manage/base/permissions.ts';
 import { readCursor } from '../../core/manage/read/tree-reads.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { leaseLost } from '../../core/manage/write/conflicts.ts';
 import { findLeaseProblem, formatLeaseId } from '../../core/manage/write/lease-headers.ts';
-import { propose, WRITE_HEADERS, WRITE_RESPONSES } from '../../core/manage/write/write.ts';
+import { propose, WRITE_HEADERS, WRITE_REQUEST, WRITE_RESPONSES } from '../../core/manage/write/write.ts';
 import { documentOf } from '../../core/render/document.ts';
 import { renderConfirmation } from '../../core/render/render.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
-import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
-import {
-  jsonBody,
-  needs,
-  queryOf,
-  REST,
-  response,
-  type ShapeOf,
-  wholeNumber,
-} from '../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, REST, type ShapeOf, wholeNumber } from '../../core/routing/schemas.ts';
 import type { LeaseWaits } from './lease-waits.ts';
 import { Renewals } from './renewals.ts';
 
@@ -77,9 +67,7 @@ const ACQUIRED = z.object({
   ...LEASE.shape,
   validFor: z.number().describe('The lease lasts at least this many seconds after the request was sent'),
 } satisfies ShapeOf<AcquiredBody>);
-const PAGE = z.object({ leases: z.array(LEASE), cursor: z.string().nullable() } satisfies WideShapeOf<
-  PageBody<'leases', Lease>
->);
+const PAGE = pageSchema('leases', LEASE);
 const LIST_QUERY = z.object({ limit: LIMIT.optional(), cursor: z.string().optional(), ...READ_QUERY });
 const TOKEN = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }, 'expected the token of the lease');
 const TOKEN_QUERY = queryOf(z.object({ token: TOKEN, ...FORMAT_QUERY }));
@@ -92,7 +80,7 @@ const LIST = createRoute({
   summary: 'List the leases at and below a path, with their holders',
   ...needs(['read'], { byPath: true }),
   request: { query: queryOf(LIST_QUERY) },
-  responses: { 200: response('A page of leases', documentContent(PAGE)) },
+  responses: documentResponses('A page of leases', PAGE),
 });
 const LIST_ALL = createRoute({
   ...LIST,
@@ -123,8 +111,8 @@ const ACQUIRE = createRoute({
   operationId: 'acquireLease',
   summary: 'Acquire a lease, or wait until it is free',
   middleware: refuseConditions,
-  request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(BODY) },
-  responses: { 200: response('The sender holds the lease', documentContent(ACQUIRED)) },
+  request: { ...WRITE_REQUEST, body: jsonBody(BODY) },
+  responses: documentResponses('The sender holds the lease', ACQUIRED),
 });
 
 /** `/v1/leases`. The name of a lease is a path, to which scopes apply as they do to the data. */

@@ -1,16 +1,18 @@
 import { createRoute } from '@hono/zod-openapi';
 import { MAX_HOST_PROFILES, networkNameOf, type StateView, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
+import type { ManagedNetwork, NetworkSettings } from '../../client/managed-records.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import {
+  addReadRoute,
   answerDocument,
   documentAnswer,
-  documentContent,
   documentForm,
+  documentResponses,
   ensureReadable,
+  pageSchema,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
@@ -22,15 +24,7 @@ import type { PortApp, PortContext, Result } from '../../core/routing/context.ts
 import { findOtherName } from '../../core/routing/invalid.ts';
 import { FEW_VALUES } from '../../core/routing/json-shape.ts';
 import { respond } from '../../core/routing/respond.ts';
-import {
-  jsonBody,
-  needs,
-  queryOf,
-  response,
-  type ShapeOf,
-  SWITCH,
-  wholeNumber,
-} from '../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, type ShapeOf, SWITCH, wholeNumber } from '../../core/routing/schemas.ts';
 import { nextTurn } from '../../core/scheduler.ts';
 import type { Steps } from '../../core/steps.ts';
 import { previewOf } from '../history/preview.ts';
@@ -50,11 +44,7 @@ const NAME = z
   .describe("The network's name. If present, it must match the name in the URL");
 const BODY = z.strictObject({ ...networkShape(UNSET_NETWORK), name: NAME });
 const PATCH_BODY = z.strictObject({ ...networkShape({}), name: NAME });
-const PAGE = z
-  .object({ networks: z.array(NAMED_NETWORK), cursor: z.string().nullable() } satisfies ShapeOf<
-    PageBody<'networks', ManagedNetwork>
-  >)
-  .meta({ id: 'NetworkPage' });
+const PAGE = pageSchema('networks', NAMED_NETWORK).meta({ id: 'NetworkPage' });
 const PAGE_QUERY = z.object({
   ...READ_QUERY,
   limit: wholeNumber({ min: 1, max: 1000 }, 'expected 1 to 1000 networks').optional(),
@@ -79,11 +69,9 @@ function listRoute(app: PortApp, parts: SessionRouteParts): void {
     summary: 'List the networks that have settings',
     ...needs(['read', 'rules']),
     request: { query: queryOf(PAGE_QUERY) },
-    responses: { 200: response('A page of networks, sorted by name', documentContent(PAGE)) },
+    responses: documentResponses('A page of networks, sorted by name', PAGE),
   });
-  addRoute(app, route, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, route, parts, (c) => {
     const { limit = 100, cursor = '' } = c.req.valid('query');
     return answerDocument(c, parts.scheduler, `networks ${limit} ${cursor}`, (view) =>
       readPage(view, { after: cursor, limit }),
@@ -111,7 +99,7 @@ function showRoute(app: PortApp, parts: SessionRouteParts): void {
     summary: 'Show the settings of a network',
     ...needs(['read', 'rules']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('The settings', documentContent(NAMED_NETWORK)) },
+    responses: documentResponses('The settings', NAMED_NETWORK),
   });
   addRoute(app, route, async (c) => {
     const name = nameIn(c);

@@ -3,15 +3,15 @@ import { z } from 'zod';
 import type { SessionChange } from '../../client/dry-runs.ts';
 import { clientInAnySpelling } from '../../core/http/client-name.ts';
 import { type Problem, tooLarge } from '../../core/http/problem.ts';
-import { documentAnswer, documentContent, READ_QUERY, WRITE_QUERY } from '../../core/manage/base/common.ts';
+import { documentAnswer, documentResponses, READ_QUERY } from '../../core/manage/base/common.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
-import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { FEW_VALUES } from '../../core/routing/json-shape.ts';
 import { respond } from '../../core/routing/respond.ts';
-import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, type ShapeOf } from '../../core/routing/schemas.ts';
 import { warningsOfRequiredTokens } from '../enrollment/checks/next-vms.ts';
 import { previewOf } from '../history/preview.ts';
 import { findSessionProblem, tokensDropped } from '../networks/networks.ts';
@@ -65,12 +65,10 @@ export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
     summary: 'Show which clients need a session token, and which ones this node has seen without one',
     ...needs(['admin']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: {
-      200: response(
-        'The session modes, and the clients that were seen without a valid token',
-        documentContent(SESSIONS),
-      ),
-    },
+    responses: documentResponses(
+      'The session modes, and the clients that were seen without a valid token',
+      SESSIONS,
+    ),
   });
   addRoute(app, read, async (c) => {
     const { http, search, form } = c.var;
@@ -91,11 +89,7 @@ export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
     summary: 'Change which clients need a session token',
     ...needs(['admin']),
     middleware: refuseConditions,
-    request: {
-      query: WRITE_QUERY,
-      headers: WRITE_HEADERS,
-      body: jsonBody(CHANGE),
-    },
+    request: { ...WRITE_REQUEST, body: jsonBody(CHANGE) },
     'x-max-body-values': MAX_CLIENTS + FEW_VALUES,
     responses: WRITE_RESPONSES,
   });

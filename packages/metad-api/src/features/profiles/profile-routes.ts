@@ -3,18 +3,18 @@ import type { ContentCommand } from '@metad/kv-store';
 import { bootPathOf, profilePathOf, type StateView, segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedProfile } from '../../client/managed-profiles.ts';
-import type { PageBody } from '../../client/managed-records.ts';
 import { allows } from '../../core/credentials/credential.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
 import {
+  addReadRoute,
   answerDocument,
   cursorOf,
-  documentContent,
   documentForm,
-  ensureReadable,
+  documentResponses,
   FORMAT_QUERY,
   nameIn,
+  pageSchema,
   pageSize,
   READ_QUERY,
   WRITE_QUERY,
@@ -28,7 +28,7 @@ import { addRoute } from '../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
-import { jsonBody, jsonDescribedBy, needs, queryOf, response, SWITCH } from '../../core/routing/schemas.ts';
+import { jsonBody, jsonDescribedBy, needs, queryOf, SWITCH } from '../../core/routing/schemas.ts';
 import { inTurns } from '../../core/scheduler.ts';
 import type { Steps } from '../../core/steps.ts';
 import { bootWarnings } from '../boot-files/warnings.ts';
@@ -57,11 +57,7 @@ const PROFILE = z
       .describe("Warnings about the profile's boot files. Omitted in lists of profiles"),
   } satisfies WideShapeOf<ManagedProfile>)
   .meta({ id: 'Profile' });
-const PAGE = z
-  .object({ profiles: z.array(PROFILE), cursor: z.string().nullable() } satisfies WideShapeOf<
-    PageBody<'profiles', ManagedProfile>
-  >)
-  .meta({ id: 'ProfilePage' });
+const PAGE = pageSchema('profiles', PROFILE).meta({ id: 'ProfilePage' });
 
 const LIST = createRoute({
   method: 'get',
@@ -71,7 +67,7 @@ const LIST = createRoute({
   summary: 'List profiles, in byte order of their names',
   ...needs(['read', 'rules']),
   request: { query: queryOf(PAGE_QUERY) },
-  responses: { 200: response('A page of profiles', documentContent(PAGE)) },
+  responses: documentResponses('A page of profiles', PAGE),
 });
 const SHOW = createRoute({
   ...LIST,
@@ -79,7 +75,7 @@ const SHOW = createRoute({
   operationId: 'getProfile',
   summary: 'Read a profile',
   request: { query: queryOf(z.object(READ_QUERY)) },
-  responses: { 200: response('The profile', documentContent(PROFILE)) },
+  responses: documentResponses('The profile', PROFILE),
 });
 const PUT = createRoute({
   ...SHOW,
@@ -113,17 +109,13 @@ const DELETE = createRoute({
 
 /** `/v1/profiles`: boot files, and the data at `/profiles/NAME`, that many hosts share. */
 export function profileRoutes(app: PortApp, parts: DeliveryParts): void {
-  addRoute(app, LIST, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, LIST, parts, (c) => {
     const query = c.req.valid('query');
     return answerDocument(c, parts.scheduler, `profiles ${JSON.stringify(query)}`, (view) =>
       readPage(view, query),
     );
   });
-  addRoute(app, SHOW, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, SHOW, parts, (c) => {
     const name = nameOf(c);
     // Warnings quote the boot files, so only a sender that may read the files gets them.
     const warns = allows(c.var.identity, 'read', bootPathOf(profilePathOf(name)));

@@ -2,20 +2,23 @@ import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand } from '@metad/kv-store';
 import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { ManagedRange, PageBody, RangeSettings } from '../../client/managed-records.ts';
+import type { ManagedRange, RangeSettings } from '../../client/managed-records.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { canonicalRange, readRange } from '../../core/http/range.ts';
 import {
+  addReadRoute,
   answerDocument,
   cursorOf,
   documentAnswer,
-  documentContent,
   documentForm,
+  documentResponses,
   ensureReadable,
   LIMIT,
   type ManageParts,
   nameIn,
+  pageSchema,
+  pageSize,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
@@ -44,9 +47,6 @@ import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/s
  */
 const MAX_CHARACTERS = 256 * 1024;
 const MAX_ITEMS = 1000;
-const STANDARD_PAGE = 100;
-const MAX_PAGE = 1000;
-
 /** The client sends `RangeSettings`. The name is allowed too, so that a range that was read can be written back. */
 type RangeBody = RangeSettings & Partial<Pick<ManagedRange, 'range'>>;
 
@@ -60,11 +60,7 @@ const BODY = z.strictObject(
 const RANGE = z
   .object({ range: z.string(), ...GRANT } satisfies WideShapeOf<ManagedRange>)
   .meta({ id: 'Range' });
-const PAGE = z
-  .object({ ranges: z.array(RANGE), cursor: z.string().nullable() } satisfies WideShapeOf<
-    PageBody<'ranges', ManagedRange>
-  >)
-  .meta({ id: 'RangePage' });
+const PAGE = pageSchema('ranges', RANGE).meta({ id: 'RangePage' });
 const CURSOR = z
   .string()
   .refine((cursor) => canonicalRange(nameIn(cursor)) !== null, 'expected the cursor of a page of ranges');
@@ -83,7 +79,7 @@ const LIST = createRoute({
   summary: 'List ranges, in byte order of their names',
   ...needs(['read', 'rules']),
   request: { query: queryOf(LIST_QUERY) },
-  responses: { 200: response('A page of ranges', documentContent(PAGE)) },
+  responses: documentResponses('A page of ranges', PAGE),
 });
 const READ = createRoute({
   ...LIST,
@@ -92,7 +88,7 @@ const READ = createRoute({
   summary: 'Read a range, such as 10.0.8.0/24 or 10.0.8.0/24@red',
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: {
-    200: response('The range', documentContent(RANGE)),
+    ...documentResponses('The range', RANGE),
     304: response('Unchanged since the version in If-None-Match'),
   },
 });
@@ -126,9 +122,7 @@ const SET = createRoute({
  * addresses that have none of their own.
  */
 export function rangeRoutes(app: PortApp, parts: ManageParts): void {
-  addRoute(app, LIST, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, LIST, parts, (c) => {
     const query = c.req.valid('query');
     return answerDocument(c, parts.scheduler, `ranges ${JSON.stringify(query)}`, (view) =>
       listRanges(view, query),
@@ -179,7 +173,7 @@ function* readGrant(
   const hasOnlyRules = body.value.mapping === null && body.value.rules !== null;
   const mapping = yield* readGrantMapping(hasOnlyRules ? {} : body.value.mapping, limits, size);
   if (mapping.type === 'problem') return mapping;
-  const rules = body.value.rules === null ? ok(null) : yield* readGrantRules(body.value.rules, limits, size);
+  const rules = yield* readGrantRules(body.value.rules, limits, size);
   if (rules.type === 'problem') return rules;
   const grant = { mapping: mapping.value, rules: rules.value };
   const items = grant.mapping.length + (grant.rules?.length ?? 0);
@@ -210,7 +204,7 @@ async function showRange(request: RequestVariables, parts: ManageParts): Promise
 
 function* listRanges(
   view: StateView,
-  { network, cursor, limit = STANDARD_PAGE }: z.output<typeof LIST_QUERY>,
+  { network, cursor, limit }: z.output<typeof LIST_QUERY>,
 ): Steps<Checked<Document>> {
   const meter = new StepMeter();
   const ranges: Document[] = [];
@@ -219,7 +213,7 @@ function* listRanges(
   for (;;) {
     const names = view.registry().names('range', { after, limit: MAX_STEP_LEAVES });
     for (const name of names.filter((one) => network === undefined || networkNameOf(one) === network)) {
-      if (ranges.length >= Math.min(limit, MAX_PAGE) || characters >= MAX_CHARACTERS)
+      if (ranges.length >= pageSize(limit) || characters >= MAX_CHARACTERS)
         return ok(record({ ranges, cursor: cursorOf(after) }));
       const stored = view.registry().row('range', name)?.value ?? '';
       ranges.push(rangeDocument(name, stored));

@@ -1,26 +1,25 @@
 import { createRoute } from '@hono/zod-openapi';
 import { addressMembers, type Reported, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { PageBody } from '../../client/managed-records.ts';
 import type { HostReport } from '../../client/managed-reports.ts';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
 import {
+  addReadRoute,
   cursorOf,
   documentAnswer,
-  documentContent,
-  ensureReadable,
+  documentResponses,
   nameIn,
+  pageSchema,
   READ_QUERY,
-  WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { noSuchHost } from '../../core/manage/write/conflicts.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
-import { needs, queryOf, response, type ShapeOf } from '../../core/routing/schemas.ts';
+import { needs, queryOf, type ShapeOf } from '../../core/routing/schemas.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
 import { readNetwork } from '../networks/networks.ts';
@@ -66,18 +65,7 @@ const LIST = createRoute({
   summary: 'List the reports that guests have posted after booting, in byte order of the host names',
   ...needs(['read', 'rules']),
   request: { query: queryOf(PAGE_QUERY) },
-  responses: {
-    200: response(
-      'A page of reports',
-      documentContent(
-        z
-          .object({ reports: z.array(REPORT), cursor: z.string().nullable() } satisfies ShapeOf<
-            PageBody<'reports', HostReport>
-          >)
-          .meta({ id: 'ReportPage' }),
-      ),
-    ),
-  },
+  responses: documentResponses('A page of reports', pageSchema('reports', REPORT).meta({ id: 'ReportPage' })),
 });
 const SHOW = createRoute({
   ...LIST,
@@ -85,7 +73,7 @@ const SHOW = createRoute({
   operationId: 'getReport',
   summary: "Read the SSH host keys and the password that a host's guest has posted. Missing parts are null",
   request: { query: queryOf(z.object(READ_QUERY)) },
-  responses: { 200: response('The report', documentContent(REPORT)) },
+  responses: documentResponses('The report', REPORT),
 });
 const RESET = createRoute({
   ...SHOW,
@@ -95,15 +83,13 @@ const RESET = createRoute({
     "Remove the SSH host keys and the password that a host's guest has posted, so that the guest can post them again",
   ...needs(['rules']),
   middleware: refuseConditions,
-  request: { query: WRITE_QUERY, headers: WRITE_HEADERS },
+  request: WRITE_REQUEST,
   responses: WRITE_RESPONSES,
 });
 
 /** `/v1/reports`: the SSH host keys and passwords that guests have posted after their boot. */
 export function reportRoutes(app: PortApp, parts: DeliveryParts): void {
-  const answer = async (c: PortContext, read: (view: StateView) => Checked<Document>): Promise<Response> => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  const answer = (c: PortContext, read: (view: StateView) => Checked<Document>): Response => {
     const [found, version] = parts.feed.read((view, at) => [read(view), at] as const);
     if (found.type === 'problem') return respond(c, found.problem);
     return respond(
@@ -111,8 +97,8 @@ export function reportRoutes(app: PortApp, parts: DeliveryParts): void {
       documentAnswer(found.value, c.var.form, { version, headers: { 'Cache-Control': 'no-store' } }),
     );
   };
-  addRoute(app, LIST, (c) => answer(c, (view) => ok(readPage(view, c.req.valid('query')))));
-  addRoute(app, SHOW, (c) => answer(c, (view) => readReport(view, c.var.path.slice(1))));
+  addReadRoute(app, LIST, parts, (c) => answer(c, (view) => ok(readPage(view, c.req.valid('query')))));
+  addReadRoute(app, SHOW, parts, (c) => answer(c, (view) => readReport(view, c.var.path.slice(1))));
   addRoute(app, RESET, async (c) => {
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);

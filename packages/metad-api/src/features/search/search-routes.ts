@@ -6,7 +6,7 @@ import { type Checked, ok } from '../../core/http/problem.ts';
 import {
   answerDocument,
   cursorOf,
-  documentContent,
+  documentResponses,
   LIMIT,
   type ManageParts,
   READ_QUERY,
@@ -17,7 +17,7 @@ import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
-import { needs, queryOf, REST, response, type ShapeOf } from '../../core/routing/schemas.ts';
+import { needs, queryOf, REST, type ShapeOf } from '../../core/routing/schemas.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import { withHidden } from '../../core/view/leaf-reader.ts';
 import { type PageRequest, readHidden, readNames, search } from './data-search.ts';
@@ -88,12 +88,10 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       operationId: `listNames${idSuffix}`,
       summary: 'List the names directly below a path of the data',
       request: { query: queryOf(NAMES_QUERY) },
-      responses: {
-        200: response(
-          'A page of names. It is empty if the path does not exist, or holds a single value',
-          documentContent(NAME_PAGE),
-        ),
-      },
+      responses: documentResponses(
+        'A page of names. It is empty if the path does not exist, or holds a single value',
+        NAME_PAGE,
+      ),
     });
     addRoute(app, names, (c) => {
       const { prefix = '', ...query } = c.req.valid('query');
@@ -108,7 +106,7 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       operationId: `search${idSuffix}`,
       summary: 'Find a text in the names and values at and below a path of the data',
       request: { query: queryOf(SEARCH_QUERY) },
-      responses: { 200: response('A page of matches', documentContent(MATCH_PAGE)) },
+      responses: documentResponses('A page of matches', MATCH_PAGE),
     });
     addRoute(app, find, (c) => {
       const { text, ...query } = c.req.valid('query');
@@ -129,7 +127,7 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       summary:
         'List the hidden values above, at and below a path. A value such as /a is hidden while a value such as /a/b exists',
       request: { query: queryOf(PAGE_QUERY) },
-      responses: { 200: response('A page of hidden values', documentContent(HIDDEN_PAGE)) },
+      responses: documentResponses('A page of hidden values', HIDDEN_PAGE),
     });
     addRoute(app, listHidden, (c) => answerHidden(c, c.req.valid('query'), parts));
   }

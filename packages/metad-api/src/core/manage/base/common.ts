@@ -1,6 +1,8 @@
+import type { RouteConfig, RouteHandler } from '@hono/zod-openapi';
 import type { Leaf, Version } from '@metad/kv-store';
 import { HOSTS_LEVEL, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { Page } from '../../../client/managed-records.ts';
 import type { ProblemBody } from '../../../client/problem-details.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import { canonicalAddress } from '../../http/ip-address.ts';
@@ -13,10 +15,19 @@ import type { SharedBarriers } from '../../read/shared-barriers.ts';
 import type { Document } from '../../render/document.ts';
 import { formKeyOf, problemAnswer, renderDocument } from '../../render/render.ts';
 import type { Replica } from '../../replica.ts';
+import { addRoute } from '../../routing/add-route.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
-import type { Content, PortContext, ProblemForm, RequestVariables, Result } from '../../routing/context.ts';
+import type {
+  Content,
+  PortApp,
+  PortContext,
+  PortEnv,
+  ProblemForm,
+  RequestVariables,
+  Result,
+} from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { CONSISTENCY, queryOf, wholeNumber } from '../../routing/schemas.ts';
+import { CONSISTENCY, queryOf, response, type SchemaOf, wholeNumber } from '../../routing/schemas.ts';
 import type { MetadSettings } from '../../settings.ts';
 import type { Steps } from '../../steps.ts';
 import type { Entitlements } from '../../view/entitlements.ts';
@@ -113,9 +124,19 @@ export function contentOf(document: z.ZodType): Content {
   return { ...documentContent(document), [CONTENT_TYPE.text]: z.string() };
 }
 
-/** Declares a response that is sent as JSON or YAML. Clients that want text get JSON. */
-export function documentContent(document: z.ZodType): Content {
+/** Declares the `responses` of a route that sends JSON or YAML. Clients that want text get JSON. */
+export function documentResponses(description: string, document: z.ZodType) {
+  return { 200: response(description, documentContent(document)) };
+}
+
+function documentContent(document: z.ZodType): Content {
   return { [CONTENT_TYPE.json]: document, [CONTENT_TYPE.yaml]: document };
+}
+
+/** The schema of a `PageBody`. */
+export function pageSchema(collection: string, item: z.ZodType) {
+  const cursor = z.string().nullable() satisfies SchemaOf<Page<unknown>['cursor']>;
+  return z.object({ [collection]: z.array(item), cursor });
 }
 
 const PROBLEM = contentOf(
@@ -185,6 +206,20 @@ export async function answerDocument(
     },
   });
   return respond(c, await scheduler.run(ask, form, http));
+}
+
+/** Like `addRoute`, and calls the handler only after `ensureReadable`. */
+export function addReadRoute<Route extends RouteConfig>(
+  app: PortApp,
+  route: Route,
+  parts: ManageParts,
+  handler: RouteHandler<Route, PortEnv>,
+): void {
+  const handle = handler as unknown as (c: PortContext) => Response | Promise<Response>;
+  addRoute<RouteConfig>(app, route, (async (c: PortContext) => {
+    const problem = await ensureReadable(c.var, parts);
+    return problem === null ? handle(c) : respond(c, problem);
+  }) as never);
 }
 
 /** Returns a problem unless this node may serve a read of hosts, ranges or networks. */

@@ -13,6 +13,7 @@ import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';
 import { advised, atItem, type Problem } from '../../http/problem.ts';
 import { needsOfCommand, needsOfUndo } from './host-permissions.ts';
+import type { WritePlan } from './write-plan.ts';
 
 // Checks the scopes of a credential for reads and writes whose paths cannot be listed in the route's declaration. In
 // function names, a "lack" is a `Problem` that reports a missing scope.
@@ -35,14 +36,6 @@ export function findReadLack(
   return findLack(identity, tree === 'data' ? { scopes: ['read'], path } : READ_GRANTS);
 }
 
-interface SentWrite {
-  readonly operations: Operations;
-  readonly preconditions?: readonly Precondition[];
-  /** `listedAs` and `items` give an error its position in a batch. See `WritePlan`. */
-  readonly listedAs?: 'if';
-  readonly items?: readonly number[];
-}
-
 /**
  * Returns a problem if the identity may not send a write. Every operation of every write is checked here, right before
  * it is proposed. So an operation of a batch needs the same scopes as the equivalent separate request.
@@ -50,7 +43,7 @@ interface SentWrite {
 export function findWriteLack(
   view: StateView,
   identity: Identity,
-  { operations, preconditions = [], listedAs, items }: SentWrite,
+  { operations, preconditions = [], listedAs, items }: WritePlan,
 ): Problem | null {
   if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
   if (identity.scopes.admin !== undefined) return null;

@@ -46,11 +46,11 @@ export function* readGrantMapping(
   return ok(leaves.value.map(([path, value]): Leaf => [path.slice(SELF.length), value]));
 }
 
-/** Reads one list of rules, like those of `/v1/rule`. */
+/** Reads one list of rules, like those of `/v1/rule`, or null. */
 export function* readGrantRules(
   document: JsonValue,
   limits: LeafLimits,
   size: WriteSize,
-): Steps<Checked<AccessRule[]>> {
-  return yield* readRules(null, document, limits, size.steps);
+): Steps<Checked<AccessRule[] | null>> {
+  return document === null ? ok(null) : yield* readRules(null, document, limits, size.steps);
 }

@@ -1,16 +1,10 @@
-import type { Obstacle, Operations, Precondition, Version } from '@metad/kv-store';
+import type { Obstacle, Precondition, Version } from '@metad/kv-store';
 import { dataPathOfCondition, isUndo } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
+import type { WritePlan } from '../base/write-plan.ts';
 import { describeConflict } from './conflicts.ts';
-
-/** The fields of a `WritePlan` that the messages need. */
-interface FailedWrite {
-  readonly operations: Operations;
-  readonly preconditions?: readonly Precondition[];
-  readonly listedAs?: 'if';
-}
 
 /**
  * Returns the problem for a write that was not applied, or whose outcome is unknown. Names of hosts and clients appear
@@ -18,7 +12,7 @@ interface FailedWrite {
  */
 export function problemOf(
   outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
-  plan: FailedWrite,
+  plan: WritePlan,
   mayReadRules: boolean,
 ): Problem {
   switch (outcome.type) {
@@ -85,7 +79,7 @@ function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrite
 }
 
 function describeFailed(
-  { preconditions = [], listedAs }: FailedWrite,
+  { preconditions = [], listedAs }: WritePlan,
   { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
 ): Problem {
   const condition = preconditions[index];

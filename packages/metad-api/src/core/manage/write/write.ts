@@ -19,10 +19,10 @@ import { textOf, warningHeaders } from '../../http/warning-list.ts';
 import { renderConfirmation } from '../../render/render.ts';
 import type { PortContext, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { response } from '../../routing/schemas.ts';
+import { queryOf, response } from '../../routing/schemas.ts';
 import { inTurns, nextTurn } from '../../scheduler.ts';
 import { QUERY_COST, StepMeter } from '../../steps.ts';
-import { contentOf, documentAnswer, type ManageParts } from '../base/common.ts';
+import { contentOf, documentAnswer, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { withoutPresentModes } from '../base/host-permissions.ts';
 import { findReadLack, findWriteLack, isAdministrative } from '../base/permissions.ts';
 import type { CheckedWrite, WritePlan, WriteRequest } from '../base/write-plan.ts';
@@ -52,6 +52,9 @@ export const WRITE_HEADERS = z.object({
   ...LEASE_HEADERS,
 });
 
+/** The `request` of a write's route, without its body. */
+export const WRITE_REQUEST = { query: WRITE_QUERY, headers: WRITE_HEADERS };
+
 /**
  * Returns an idempotency key that covers the request as well as its `Idempotency-Key`, so that its reuse always means a
  * retry. `input` is what the route reads from the body and the query. The key is empty without the header.
@@ -63,6 +66,12 @@ export function requestKeyOf(c: PortContext, input: unknown = null): string {
   const request = [sentKey, identity.name, http.method, endpoint.basePath, path, input];
   return hash('sha256', JSON.stringify(request), 'base64url');
 }
+
+/** The `request` of a route that revokes the keys or the tokens of a name. */
+export const REVOCATION_REQUEST = {
+  query: queryOf(z.object({ keep: z.literal('newest', 'expected "newest"').optional(), ...FORMAT_QUERY })),
+  headers: WRITE_HEADERS,
+};
 
 /**
  * Confirms a request whose earlier attempt was applied, and returns null for a new request. A revocation needs this,

@@ -4,17 +4,15 @@ import { z } from 'zod';
 import type { FleetActivity, FleetCounts, HostActivity } from '../../../client/delivery-activity.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import {
+  addReadRoute,
   answerDocument,
-  documentContent,
-  ensureReadable,
+  documentResponses,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
 import type { Document } from '../../../core/render/document.ts';
 import { documentOf } from '../../../core/render/document.ts';
-import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
-import { respond } from '../../../core/routing/respond.ts';
-import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
@@ -37,25 +35,21 @@ const COUNTS = createRoute({
   summary: 'Count the hosts and ranges, in total and by network',
   ...needs(['read', 'rules']),
   request: { query: queryOf(z.object(READ_QUERY)) },
-  responses: {
-    200: response(
-      'The networks that have hosts, ranges or settings, by name',
-      documentContent(
-        z
-          .object({
-            hosts: z.int(),
-            ranges: z.int(),
-            networks: z.array(
-              z.object({ name: z.string(), hosts: z.int(), ranges: z.int() } satisfies ShapeOf<
-                FleetCounts['networks'][number]
-              >),
-            ),
-            truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
-          } satisfies ShapeOf<FleetCounts>)
-          .meta({ id: 'FleetCounts' }),
-      ),
-    ),
-  },
+  responses: documentResponses(
+    'The networks that have hosts, ranges or settings, by name',
+    z
+      .object({
+        hosts: z.int(),
+        ranges: z.int(),
+        networks: z.array(
+          z.object({ name: z.string(), hosts: z.int(), ranges: z.int() } satisfies ShapeOf<
+            FleetCounts['networks'][number]
+          >),
+        ),
+        truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
+      } satisfies ShapeOf<FleetCounts>)
+      .meta({ id: 'FleetCounts' }),
+  ),
 });
 
 const HOST_ACTIVITY = z.object({
@@ -81,22 +75,18 @@ const ACTIVITY = createRoute({
   summary:
     'Show when the given hosts last sent a request to any node, and whether they have reported their boot',
   request: { query: queryOf(z.object({ ids: IDS, ...READ_QUERY })) },
-  responses: {
-    200: response(
-      'Unknown ids are left out',
-      documentContent(
-        z
-          .object({
-            hosts: z.array(HOST_ACTIVITY),
-            complete: z
-              .boolean()
-              .describe('False if a cluster member did not respond, or has lost part of its request log'),
-            silent: UNRESPONSIVE_NODES,
-          } satisfies ShapeOf<FleetActivity>)
-          .meta({ id: 'FleetActivity' }),
-      ),
-    ),
-  },
+  responses: documentResponses(
+    'Unknown ids are left out',
+    z
+      .object({
+        hosts: z.array(HOST_ACTIVITY),
+        complete: z
+          .boolean()
+          .describe('False if a cluster member did not respond, or has lost part of its request log'),
+        silent: UNRESPONSIVE_NODES,
+      } satisfies ShapeOf<FleetActivity>)
+      .meta({ id: 'FleetActivity' }),
+  ),
 });
 
 /**
@@ -105,15 +95,8 @@ const ACTIVITY = createRoute({
  */
 export function activityRoutes(app: PortApp, parts: DeliveryParts): void {
   const { feed, deliveryTracker, scheduler } = parts;
-  addRoute(app, COUNTS, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    return problem === null
-      ? answerDocument(c, scheduler, 'fleet', countHostsAndRanges)
-      : respond(c, problem);
-  });
-  addRoute(app, ACTIVITY, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, COUNTS, parts, (c) => answerDocument(c, scheduler, 'fleet', countHostsAndRanges));
+  addReadRoute(app, ACTIVITY, parts, async (c) => {
     const ids = [...new Set(c.req.valid('query').ids.split(','))];
     const found = feed.read((view) => ids.flatMap((id) => hostWith(view, id)));
     const clusterRequests = deliveryTracker.clusterRequests();

@@ -4,11 +4,11 @@ import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import type { GuestCounts, NetworkGuests, StateTally } from '../../../client/delivery-guests.ts';
 import { ok } from '../../../core/http/problem.ts';
-import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
+import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
-import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { stepwise } from '../../../core/scheduler.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
@@ -74,12 +74,10 @@ export function guestRoute(app: PortApp, { feed, guestCounter, clock }: Delivery
       'Count the served, refused, silent (no recent request) and failed guests of each network, on all nodes',
     ...needs(['read', 'rules', 'metrics']),
     request: { query: queryOf(z.object(FORMAT_QUERY)) },
-    responses: {
-      200: response(
-        'The numbers of served, refused, silent (no recent request) and failed guests in each network. Networks with the most refused guests come first',
-        documentContent(GUESTS),
-      ),
-    },
+    responses: documentResponses(
+      'The numbers of served, refused, silent (no recent request) and failed guests in each network. Networks with the most refused guests come first',
+      GUESTS,
+    ),
   });
   const storedRules = new SharedResult(() => stepwise(findMisspelledRules(feed)), clock);
   addRoute(app, route, async (c) => {

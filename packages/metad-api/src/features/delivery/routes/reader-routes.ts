@@ -1,20 +1,19 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import type { Reader, ReaderPage } from '../../../client/delivery.ts';
+import type { Reader } from '../../../client/delivery.ts';
 import { ok } from '../../../core/http/problem.ts';
 import {
+  addReadRoute,
   cursorOf,
-  documentContent,
-  ensureReadable,
+  documentResponses,
   LIMIT,
   nameIn,
+  pageSchema,
   pageSize,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
-import { respond } from '../../../core/routing/respond.ts';
-import { needs, queryOf, REST, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, REST, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { respondWith } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import { findReaders, READER_KINDS, type ReaderCursor } from '../readers/readers.ts';
@@ -54,9 +53,7 @@ const READER = z
     bootFiles: z.array(z.string()).describe("The reader's boot files at or below the path"),
   } satisfies ShapeOf<Reader>)
   .meta({ id: 'Reader' });
-const READER_PAGE = z
-  .object({ readers: z.array(READER), cursor: z.string().nullable() } satisfies ShapeOf<ReaderPage>)
-  .meta({ id: 'ReaderPage' });
+const READER_PAGE = pageSchema('readers', READER).meta({ id: 'ReaderPage' });
 
 /** Adds `/v1/readers`, which lists the hosts, addresses and ranges that can see a path of the data. */
 export function readerRoutes(app: PortApp, parts: DeliveryParts): void {
@@ -72,17 +69,13 @@ export function readerRoutes(app: PortApp, parts: DeliveryParts): void {
       summary: 'List the hosts, addresses and ranges that can see anything at or below a path of the data',
       ...needs(['read', 'rules']),
       request: { query: queryOf(QUERY) },
-      responses: {
-        200: response(
-          'A page of readers: first the addresses of hosts, then hosts that are missing an address, then other addresses, then ranges',
-          documentContent(READER_PAGE),
-        ),
-      },
+      responses: documentResponses(
+        'A page of readers: first the addresses of hosts, then hosts that are missing an address, then other addresses, then ranges',
+        READER_PAGE,
+      ),
     });
-    addRoute(app, route, async (c) => {
+    addReadRoute(app, route, parts, async (c) => {
       const { cursor, limit } = c.req.valid('query');
-      const problem = await ensureReadable(c.var, parts);
-      if (problem !== null) return respond(c, problem);
       const after = cursor === undefined ? null : readCursor(cursor);
       const page = { path: c.var.path, after, limit: pageSize(limit) };
       const result = await parts.scans.run(c.var.http, function* (scan) {

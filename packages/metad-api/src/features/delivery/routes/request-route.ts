@@ -5,18 +5,11 @@ import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
 import { describeRefusal } from '../../../client/not-enrolled.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
-import { documentContent, LIMIT, READ_QUERY } from '../../../core/manage/base/common.ts';
+import { documentResponses, LIMIT, READ_QUERY } from '../../../core/manage/base/common.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import {
-  CLIENT_ADDRESS,
-  needs,
-  queryOf,
-  response,
-  type ShapeOf,
-  SWITCH,
-} from '../../../core/routing/schemas.ts';
+import { CLIENT_ADDRESS, needs, queryOf, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import { sorted } from '../../../core/sort.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
@@ -113,7 +106,7 @@ export function requestRoute(app: PortApp, parts: DeliveryParts): void {
     summary: 'List the latest request of each address for each path, on all nodes',
     ...needs(['read', 'rules']),
     request: { query: queryOf(QUERY) },
-    responses: { 200: response('The requests, newest first', documentContent(REQUESTS)) },
+    responses: documentResponses('The requests, newest first', REQUESTS),
   });
   addRoute(app, route, async (c) => {
     const { http, search } = c.var;

@@ -3,9 +3,8 @@ import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
 import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/delivery.ts';
 import { badOption, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
-import { findIgnoredWait, isWait, readTimeoutMs } from '../../../core/http/query-options.ts';
 import {
-  documentContent,
+  documentResponses,
   ensureReadable,
   LIMIT,
   pageSize,
@@ -13,18 +12,11 @@ import {
   VERSION,
 } from '../../../core/manage/base/common.ts';
 import { findSkipped } from '../../../core/manage/base/skipped-version.ts';
+import { readWaitMs, waitParameters } from '../../../core/manage/read/wait-parameters.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import {
-  needs,
-  queryOf,
-  REST,
-  response,
-  type ShapeOf,
-  SWITCH,
-  wholeNumber,
-} from '../../../core/routing/schemas.ts';
+import { needs, queryOf, REST, type ShapeOf, SWITCH, wholeNumber } from '../../../core/routing/schemas.ts';
 import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
@@ -157,17 +149,6 @@ const ROLLOUT = z
   } satisfies ShapeOf<RolloutResponse<AppliedState>>)
   .meta({ id: 'Rollout' });
 
-/** Not in `QUERY`, because other routes would then refuse them. */
-const WAIT_PARAMETERS = [
-  {
-    name: 'wait',
-    in: 'query',
-    description: 'Wait until the rollout is complete or superseded, or a host has failed',
-    schema: { type: 'boolean' },
-  },
-  { name: 'timeout', in: 'query', description: 'Seconds to wait. Default: 25', schema: { type: 'number' } },
-] as const;
-
 interface RolloutQuery extends z.output<typeof QUERY> {
   readonly version: number;
   /** Null for the changes of the version. */
@@ -185,8 +166,8 @@ export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
     method: 'get' as const,
     tags: ['clients'],
     ...needs(['read', 'rules']),
-    parameters: [...WAIT_PARAMETERS],
-    responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },
+    parameters: waitParameters('Wait until the rollout is complete or superseded, or a host has failed'),
+    responses: documentResponses('The hosts in each state', ROLLOUT),
   };
   const ofVersion = createRoute({
     ...common,
@@ -218,9 +199,7 @@ async function serve(c: PortContext, query: RolloutQuery, parts: DeliveryParts):
   const stateThatNeedsClaims = states.find((state) => state === 'applied' || state === 'failed');
   if (stateThatNeedsClaims && !byClaims)
     return respond(c, badOption('state', `"${stateThatNeedsClaims}" needs applied=true`));
-  if (search !== null && findIgnoredWait(search) !== null)
-    return respond(c, badOption('wait', 'expected true or false; pass the number of seconds in "timeout"'));
-  const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, parts.settings) : ok(0);
+  const waitMs = readWaitMs(search, parts.settings);
   if (waitMs.type === 'problem') return respond(c, waitMs.problem);
   // The start of the period is fixed, so that a guest that the change has broken does not become inactive during a wait.
   const [activeSince, startedAt] = [active === undefined ? 0 : Date.now() - active * 1000, parts.clock.now()];

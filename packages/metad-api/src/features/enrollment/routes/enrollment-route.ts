@@ -1,8 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { type EnrollHost, findEnrollmentObstacle, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
-import { WRITE_QUERY } from '../../../core/manage/base/common.ts';
-import { propose, requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
+import { propose, requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
@@ -20,7 +19,7 @@ const ROUTE = createRoute({
   tags: ['hosts'],
   summary: 'Enroll the running VM that has this NIC, as its first request for boot files would',
   ...needs(['admin']),
-  request: { query: WRITE_QUERY, headers: WRITE_HEADERS },
+  request: WRITE_REQUEST,
   responses: WRITE_RESPONSES,
 });
 

@@ -4,10 +4,10 @@ import { z } from 'zod';
 import type { OrphanList } from '../../../client/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../../core/http/problem.ts';
-import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
+import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
-import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { inTurns, nextTurn } from '../../../core/scheduler.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { conditionOf } from '../../gateways/status/conditions.ts';
@@ -41,26 +41,22 @@ const ROUTE = createRoute({
       z.object({ network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(), ...FORMAT_QUERY }),
     ),
   },
-  responses: {
-    200: response(
-      'The hosts, by network and name',
-      documentContent(
-        z.object({
-          hosts: z.array(z.object({ name: z.string(), id: z.string(), enrolled: ENROLLED })),
-          enrolled: z.int().describe('How many enrolled hosts were checked'),
-          doubtful: z
-            .array(z.object({ name: z.string(), condition: CONDITION }))
-            .describe('Hosts whose VM might have been deleted or changed'),
-          uuidsOnly: z
-            .array(z.string())
-            .optional()
-            .describe(
-              'Gateways that list only the UUIDs of their VMs. On these gateways, a stopped VM whose UUID has changed is considered deleted',
-            ),
-        } satisfies ShapeOf<OrphanList>),
-      ),
-    ),
-  },
+  responses: documentResponses(
+    'The hosts, by network and name',
+    z.object({
+      hosts: z.array(z.object({ name: z.string(), id: z.string(), enrolled: ENROLLED })),
+      enrolled: z.int().describe('How many enrolled hosts were checked'),
+      doubtful: z
+        .array(z.object({ name: z.string(), condition: CONDITION }))
+        .describe('Hosts whose VM might have been deleted or changed'),
+      uuidsOnly: z
+        .array(z.string())
+        .optional()
+        .describe(
+          'Gateways that list only the UUIDs of their VMs. On these gateways, a stopped VM whose UUID has changed is considered deleted',
+        ),
+    } satisfies ShapeOf<OrphanList>),
+  ),
 });
 
 /** `/v1/orphans`: what `metadctl host prune` removes. */

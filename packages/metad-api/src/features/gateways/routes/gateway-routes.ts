@@ -5,19 +5,14 @@ import { z } from 'zod';
 import { type AssignedNetwork, specOf } from '../../../client/gateway-assignments.ts';
 import type { GatewayListBody, ManagedGatewayKey, NewGateway } from '../../../client/managed-gateways.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
-import { readExpiry } from '../../../core/http/expiry.ts';
+import { checkExpiry, EXPECTED_EXPIRY } from '../../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
-import {
-  answerDocument,
-  documentContent,
-  FORMAT_QUERY,
-  READ_QUERY,
-  WRITE_QUERY,
-} from '../../../core/manage/base/common.ts';
+import { answerDocument, documentResponses, READ_QUERY } from '../../../core/manage/base/common.ts';
 import {
   confirmRepeat,
+  REVOCATION_REQUEST,
   requestKeyOf,
-  WRITE_HEADERS,
+  WRITE_REQUEST,
   WRITE_RESPONSES,
   write,
 } from '../../../core/manage/write/write.ts';
@@ -27,7 +22,7 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { readNetwork } from '../../networks/networks.ts';
@@ -61,7 +56,6 @@ const MAX_NETWORKS = 256;
 
 const EXPECTED_KEY = 'expected an Ed25519 public key as PEM';
 const EXPECTED_NETWORKS = `expected a list of 1 to ${MAX_NETWORKS} networks`;
-const EXPIRES = 'expected a date such as "2027-01-31", a duration such as "90d" or "12h", or null';
 
 const BODY = z.strictObject({
   networks: z
@@ -77,7 +71,7 @@ const BODY = z.strictObject({
     ),
   managedBridges: MANAGED_BRIDGES,
   publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),
-  expires: z.string(EXPIRES).max(64, EXPIRES).nullable().default(null),
+  expires: z.string(EXPECTED_EXPIRY).max(64, EXPECTED_EXPIRY).nullable().default(null),
 } satisfies ShapeOf<NewGateway>);
 
 const GATEWAY = z
@@ -120,7 +114,7 @@ function listRoute(app: PortApp, { freshness, scheduler }: GatewayParts): void {
     // settings do, so it needs the same scopes.
     ...needs(['read', 'rules']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('All keys, sorted by gateway name and then by age', documentContent(LIST)) },
+    responses: documentResponses('All keys, sorted by gateway name and then by age', LIST),
   });
   addRoute(app, route, async (c) => {
     const problem = await freshness.ensure(c.var.http, c.var.search, 'linearizable');
@@ -136,13 +130,9 @@ function addKeyRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     tags: ['gateways'],
     summary: 'Register a public key for a gateway. Its earlier keys stay valid',
     ...needs(['admin']),
-    request: {
-      query: WRITE_QUERY,
-      headers: WRITE_HEADERS,
-      body: jsonBody(BODY),
-    },
+    request: { ...WRITE_REQUEST, body: jsonBody(BODY) },
     'x-max-body-values': FEW_VALUES + 4 * MAX_NETWORKS,
-    responses: { 200: response('The key', documentContent(GATEWAY)) },
+    responses: documentResponses('The key', GATEWAY),
   });
   addRoute(app, route, async (c) => {
     const now = clusterTimeOf(parts.replica);
@@ -192,18 +182,12 @@ function assignRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     description:
       'Returns 409 if a bridge or VLAN is assigned to another network, or if a gateway has not yet confirmed the withdrawal of that network.',
     ...needs(['admin']),
-    request: {
-      query: WRITE_QUERY,
-      headers: WRITE_HEADERS,
-      body: jsonBody(ASSIGNMENT_CHANGE),
-    },
+    request: { ...WRITE_REQUEST, body: jsonBody(ASSIGNMENT_CHANGE) },
     'x-max-body-values': MAX_CHANGE_VALUES,
-    responses: {
-      200: response(
-        'The change is stored. The gateways apply it within seconds',
-        documentContent(ASSIGNMENT_RESULT),
-      ),
-    },
+    responses: documentResponses(
+      'The change is stored. The gateways apply it within seconds',
+      ASSIGNMENT_RESULT,
+    ),
   });
   addRoute(app, route, async (c) => {
     const problem = await parts.freshness.passBarrier();
@@ -223,12 +207,7 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
     tags: ['gateways'],
     summary: 'Revoke all keys of a gateway, or with keep=newest all but its newest key',
     ...needs(['admin']),
-    request: {
-      query: queryOf(
-        z.object({ keep: z.literal('newest', 'expected "newest"').optional(), ...FORMAT_QUERY }),
-      ),
-      headers: WRITE_HEADERS,
-    },
+    request: REVOCATION_REQUEST,
     responses: WRITE_RESPONSES,
   });
   addRoute(app, route, async (c) => {
@@ -287,11 +266,8 @@ function readKey(name: string, body: z.output<typeof BODY>, now: number): Checke
     return refuse(badRequest(`networks: ${EXPECTED_NETWORKS}, unless there are managedBridges`));
   const fingerprint = readFingerprint(body.publicKey);
   if (fingerprint === null) return refuse(badRequest(`publicKey: ${EXPECTED_KEY}`));
-  const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
-  if (Number.isNaN(expiresAt))
-    return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
-  if (expiresAt !== null && expiresAt <= now)
-    return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
+  const expiry = checkExpiry(body.expires, now);
+  if (expiry.type === 'problem') return expiry;
   return ok({
     fingerprint,
     name,
@@ -299,7 +275,7 @@ function readKey(name: string, body: z.output<typeof BODY>, now: number): Checke
     ...(managedBridges.length > 0 && { managedBridges }),
     ...(body.segments && { segments: body.segments }),
     createdAt: now,
-    expiresAt,
+    expiresAt: expiry.value,
   });
 }
 

@@ -13,13 +13,13 @@ import {
   type NetworkEnrollment,
 } from '../../../client/managed-gateways.ts';
 import { ok } from '../../../core/http/problem.ts';
-import { documentContent, FORMAT_QUERY, WRITE_QUERY } from '../../../core/manage/base/common.ts';
-import { requestKeyOf, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
+import { requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import { gatewayFlag, gatewayKeysIn } from '../../records/gateway-keys.ts';
@@ -135,7 +135,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: GatewayParts): void {
     path: '/v1/gateway-status',
     operationId: 'listGatewayStatus',
     summary: 'List the status and the problems of each gateway',
-    responses: { 200: response('All gateways, by name', documentContent(LIST)) },
+    responses: documentResponses('All gateways, by name', LIST),
   });
   addRoute(app, list, (c) =>
     answer(c, async () => {
@@ -151,7 +151,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: GatewayParts): void {
     path: ONE_PATH,
     operationId: 'getGatewayStatus',
     summary: 'Show the status of a gateway, with its NICs',
-    responses: { 200: response('The gateway', documentContent(DETAILS)) },
+    responses: documentResponses('The gateway', DETAILS),
   });
   addRoute(app, show, (c) => answer(c, () => feed.read((view) => gatewayWatch.show(view, nameIn(c)))));
   markRoute(app, parts);
@@ -167,8 +167,7 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
       'Mark a gateway as intentionally shut down, or remove the mark. This does not change the data version',
     ...needs(['admin']),
     request: {
-      query: WRITE_QUERY,
-      headers: WRITE_HEADERS,
+      ...WRITE_REQUEST,
       body: jsonBody(z.strictObject({ off: z.boolean('expected true or false') })),
     },
     'x-max-body-values': FEW_VALUES,

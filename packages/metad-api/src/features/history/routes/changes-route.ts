@@ -4,11 +4,10 @@ import { canonicalPath, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ChangePage } from '../../../client/documents.ts';
 import type { Answer } from '../../../core/http/answer.ts';
-import { badRequest, ok } from '../../../core/http/problem.ts';
-import { findIgnoredWait, isWait, readTimeoutMs } from '../../../core/http/query-options.ts';
 import { findPathProblem } from '../../../core/http/target.ts';
-import { documentAnswer, documentContent, VERSION } from '../../../core/manage/base/common.ts';
+import { documentAnswer, documentResponses, VERSION } from '../../../core/manage/base/common.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
+import { readWaitMs, waitParameters } from '../../../core/manage/read/wait-parameters.ts';
 import type { ScheduledRead } from '../../../core/read/read-scheduler.ts';
 import { record } from '../../../core/render/document.ts';
 import { formKeyOf } from '../../../core/render/render.ts';
@@ -16,7 +15,7 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../../core/routing/client-types.ts';
 import type { PortApp, RequestVariables, Result } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { needs, queryOf, response } from '../../../core/routing/schemas.ts';
+import { needs, queryOf } from '../../../core/routing/schemas.ts';
 import { type ChangeQuery, readChangePage } from '../change-page.ts';
 import { CHANGE } from '../changes.ts';
 import { findHistoryLack, readScope } from '../history-scope.ts';
@@ -49,22 +48,11 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     summary: 'List or wait for the changes after a version, oldest first',
     ...needs(['read', 'rules'], { byPath: true }),
     request: { query: queryOf(CHANGES_QUERY) },
-    // If these were in the schema, other routes would begin to refuse them.
-    parameters: [
-      { name: 'wait', in: 'query', description: 'Wait for a change', schema: { type: 'boolean' } },
-      {
-        name: 'timeout',
-        in: 'query',
-        description: 'Seconds to wait. Default: 25',
-        schema: { type: 'number' },
-      },
-    ],
-    responses: {
-      200: response(
-        'A page of changes. After status 410, get the current version, read the data again, and continue from that version',
-        documentContent(PAGE),
-      ),
-    },
+    parameters: waitParameters('Wait for a change'),
+    responses: documentResponses(
+      'A page of changes. After status 410, get the current version, read the data again, and continue from that version',
+      PAGE,
+    ),
   });
   addRoute(app, route, async (c) => {
     const { http, identity, search } = c.var;
@@ -76,13 +64,7 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     if (refusal !== null) return respond(c, refusal);
     const scope = readScope(asked, treeKinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
-    // A response at once would make the follower's loop spin.
-    if (search !== null && findIgnoredWait(search) !== null)
-      return respond(
-        c,
-        badRequest('wait: expected true or false; pass the number of seconds in the parameter "timeout"'),
-      );
-    const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, settings) : ok(0);
+    const waitMs = readWaitMs(search, settings);
     if (waitMs.type === 'problem') return respond(c, waitMs.problem);
     // Only a read barrier tells a node that lags from a cluster that does not have the version.
     const problem =

@@ -7,18 +7,18 @@ import { type Checked, ok } from '../../../core/http/problem.ts';
 import { readPath } from '../../../core/http/target.ts';
 import {
   answerDocument,
-  documentContent,
+  documentResponses,
   type ManageParts,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { refuseConditions } from '../../../core/manage/write/conditions.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { jsonBody, needs, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { jsonBody, needs, type ShapeOf } from '../../../core/routing/schemas.ts';
 import type { Steps } from '../../../core/steps.ts';
 
 // An empty path would be the root, and an unset shell variable would erase everything.
@@ -40,7 +40,7 @@ const ERASE = createRoute({
     'Permanently remove the old values at and below a path from the history. Each node then rewrites its database files',
   ...needs(['admin']),
   middleware: refuseConditions,
-  request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(BODY) },
+  request: { ...WRITE_REQUEST, body: jsonBody(BODY) },
   'x-max-body-values': FEW_VALUES,
   responses: WRITE_RESPONSES,
 });
@@ -50,31 +50,25 @@ const PREVIEW = createRoute({
   operationId: 'previewErase',
   summary: 'Count what an erase would remove',
   request: { query: WRITE_QUERY, body: jsonBody(BODY) },
-  responses: {
-    200: response(
-      'A summary of the old and current values at and below the path',
-      documentContent(
-        z
+  responses: documentResponses(
+    'A summary of the old and current values at and below the path',
+    z
+      .object({
+        path: z.string(),
+        versions: z.int().describe('The number of versions with old values at or below the path'),
+        present: z.boolean().describe('Whether the path has current values. An erase does not remove them'),
+        hidden: z
           .object({
-            path: z.string(),
-            versions: z.int().describe('The number of versions with old values at or below the path'),
-            present: z
-              .boolean()
-              .describe('Whether the path has current values. An erase does not remove them'),
-            hidden: z
-              .object({
-                count: z.int(),
-                erased: z.boolean().describe('Always true: an erase removes the hidden values'),
-              } satisfies ShapeOf<NonNullable<ErasePreview['hidden']>>)
-              .optional()
-              .describe(
-                'The hidden values, if there are any. A value such as /a is hidden while a value such as /a/b exists',
-              ),
-          } satisfies ShapeOf<ErasePreview>)
-          .meta({ id: 'ErasePreview' }),
-      ),
-    ),
-  },
+            count: z.int(),
+            erased: z.boolean().describe('Always true: an erase removes the hidden values'),
+          } satisfies ShapeOf<NonNullable<ErasePreview['hidden']>>)
+          .optional()
+          .describe(
+            'The hidden values, if there are any. A value such as /a is hidden while a value such as /a/b exists',
+          ),
+      } satisfies ShapeOf<ErasePreview>)
+      .meta({ id: 'ErasePreview' }),
+  ),
 });
 
 /**

@@ -7,31 +7,23 @@ import { badRequest } from '../../../core/http/problem.ts';
 import { findPathProblem } from '../../../core/http/target.ts';
 import {
   answerDocument,
-  documentContent,
+  documentResponses,
   LIMIT,
   type ManageParts,
+  pageSize,
   READ_QUERY,
   VERSION,
-  WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
 import { refuseConditions } from '../../../core/manage/write/conditions.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../../core/routing/client-types.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import {
-  jsonBody,
-  needs,
-  queryOf,
-  REST,
-  response,
-  type ShapeOf,
-  SWITCH,
-} from '../../../core/routing/schemas.ts';
+import { jsonBody, needs, queryOf, REST, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
 import { CHANGE, RECORDS } from '../changes.ts';
 import { readDiff, readDiffCursor } from '../diff.ts';
 import type { HistoryIndexes } from '../history-index.ts';
@@ -41,7 +33,6 @@ import { previewOf } from '../preview.ts';
 
 export type HistoryParts = ManageParts & { readonly historyIndexes: HistoryIndexes };
 
-const STANDARD_PAGE = 100;
 export const MAX_LIMIT = 1000;
 const MAX_AUTHOR_CHARACTERS = 1024;
 
@@ -140,7 +131,7 @@ function historyRoute(
     summary: 'List changes with their authors and times, newest first',
     ...needs(['read', 'rules'], { byPath: true }),
     request: { query: queryOf(HISTORY_QUERY) },
-    responses: { 200: response('A page of the history', documentContent(HISTORY)) },
+    responses: documentResponses('A page of the history', HISTORY),
   });
   addRoute(app, route, async (c) => {
     const { http, identity, path, search } = c.var;
@@ -158,7 +149,7 @@ function historyRoute(
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     const before = query.before === undefined ? null : versionOf(query.before);
-    const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
+    const limit = pageSize(query.limit);
     const author = query.author?.toLowerCase() ?? '';
     const namesOwners = query.owners === 'true';
     const key = `history ${JSON.stringify([name, author, namesOwners])} ${before} ${limit} ${scope.value.key}`;
@@ -185,7 +176,7 @@ function diffRoute(
     summary: 'Compare two versions',
     ...needs(['read', 'rules'], { byPath: true }),
     request: { query: queryOf(DIFF_QUERY) },
-    responses: { 200: response('Paths that differ', documentContent(DIFF)) },
+    responses: documentResponses('Paths that differ', DIFF),
   });
   addRoute(app, route, async (c) => {
     const { http, identity, search } = c.var;
@@ -208,7 +199,7 @@ function diffRoute(
       (await freshness.ensure(http, search, 'linearizable')) ??
       (await freshness.ensureVersion(to ?? from, http, query.consistency ?? 'linearizable'));
     if (problem !== null) return respond(c, problem);
-    const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
+    const limit = pageSize(query.limit ?? MAX_LIMIT);
     const key = `diff ${from} ${to} ${query.cursor} ${limit} ${scope.value.key}`;
     return answerDocument(c, scheduler, key, (view) =>
       readDiff(view, { scope: scope.value, from, to, after, limit }, historyIndexes),
@@ -235,7 +226,7 @@ function undoRoute(app: PortApp, parts: ManageParts): void {
     summary: 'Undo a version: restore the content that it removed or replaced',
     ...needs(['write', 'rules'], { byPath: true }),
     middleware: refuseConditions,
-    request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(UNDO) },
+    request: { ...WRITE_REQUEST, body: jsonBody(UNDO) },
     'x-max-body-values': FEW_VALUES,
     responses: WRITE_RESPONSES,
   });

@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type ManageParts, WRITE_QUERY } from '../../../core/manage/base/common.ts';
+import type { ManageParts } from '../../../core/manage/base/common.ts';
 import { refuseConditions } from '../../../core/manage/write/conditions.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs } from '../../../core/routing/schemas.ts';
@@ -18,7 +18,7 @@ export function restoreRoute(app: PortApp, parts: ManageParts): void {
       'Confirm a restore, so that the cluster serves guests and gateways. This does not change the data version',
     ...needs(['admin']),
     middleware: refuseConditions,
-    request: { query: WRITE_QUERY, headers: WRITE_HEADERS },
+    request: WRITE_REQUEST,
     responses: WRITE_RESPONSES,
   });
   addRoute(app, route, (c) => write(c, { operations: [CONFIRM_RESTORE] }, parts));

@@ -200,7 +200,7 @@ export function* putHost(
   const mapping =
     body.mapping === undefined ? ok(undefined) : yield* readGrantMapping(body.mapping, limits, size);
   if (mapping.type === 'problem') return mapping;
-  const rules = body.rules == null ? ok(body.rules) : yield* readGrantRules(body.rules, limits, size);
+  const rules = body.rules === undefined ? ok(undefined) : yield* readGrantRules(body.rules, limits, size);
   if (rules.type === 'problem') return rules;
   const boot = yield* readBoot(body, limits);
   if (boot.type === 'problem') return boot;
@@ -244,7 +244,7 @@ function* readNext(
   for (const [network, sent] of Object.entries(grants)) {
     const mapping = yield* readGrantMapping(sent.mapping, limits, size);
     if (mapping.type === 'problem') return mapping;
-    const rules = sent.rules === null ? ok(null) : yield* readGrantRules(sent.rules, limits, size);
+    const rules = yield* readGrantRules(sent.rules, limits, size);
     if (rules.type === 'problem') return rules;
     commands.push({
       type: 'setNextGrant',

@@ -12,8 +12,6 @@ import {
   segmentsOf,
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { ManagedHost, UnnamedClient } from '../../../client/managed-hosts.ts';
-import type { PageBody } from '../../../client/managed-records.ts';
 import { findLack } from '../../../core/credentials/permission.ts';
 import type { Answer } from '../../../core/http/answer.ts';
 import {
@@ -26,14 +24,15 @@ import { tagHeaders } from '../../../core/http/headers.ts';
 import type { Form } from '../../../core/http/negotiate.ts';
 import { badRequest, type Checked, ok } from '../../../core/http/problem.ts';
 import {
+  addReadRoute,
   answerDocument,
   cursorOf,
   documentAnswer,
-  documentContent,
   documentForm,
-  ensureReadable,
+  documentResponses,
   LIMIT,
   nameIn,
+  pageSchema,
   pageSize,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
@@ -41,8 +40,6 @@ import { findUnchanged } from '../../../core/manage/read/conditional-read.ts';
 import type { ScheduledRead, TreeReadOutcome } from '../../../core/read/read-scheduler.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { formKeyOf } from '../../../core/render/render.ts';
-import { addRoute } from '../../../core/routing/add-route.ts';
-import type { WideShapeOf } from '../../../core/routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { CLIENT_ADDRESS, needs, queryOf, response, SWITCH } from '../../../core/routing/schemas.ts';
@@ -94,7 +91,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
 const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('Has no effect') });
 type Filter = z.output<typeof HOST_QUERY> & Partial<z.output<typeof CLIENT_QUERY>>;
 
-const cursor = z.string().nullable();
+// Not tied: `HOST` and `CLIENT` are tied where they are declared.
 const LIST = createRoute({
   method: 'get',
   path: '/v1/hosts',
@@ -103,16 +100,7 @@ const LIST = createRoute({
   summary: 'List or find hosts, in byte order of their names',
   ...needs(['read', 'rules']),
   request: { query: queryOf(HOST_QUERY) },
-  responses: {
-    200: response(
-      'A page of hosts',
-      documentContent(
-        z
-          .object({ hosts: z.array(HOST), cursor } satisfies WideShapeOf<PageBody<'hosts', ManagedHost>>)
-          .meta({ id: 'HostPage' }),
-      ),
-    ),
-  },
+  responses: documentResponses('A page of hosts', pageSchema('hosts', HOST).meta({ id: 'HostPage' })),
 });
 const LIST_CLIENTS = createRoute({
   ...LIST,
@@ -120,18 +108,7 @@ const LIST_CLIENTS = createRoute({
   operationId: 'listUnnamedClients',
   summary: 'List the addresses that have a mapping or rules, but no host',
   request: { query: queryOf(CLIENT_QUERY) },
-  responses: {
-    200: response(
-      'A page of clients',
-      documentContent(
-        z
-          .object({ clients: z.array(CLIENT), cursor } satisfies WideShapeOf<
-            PageBody<'clients', UnnamedClient>
-          >)
-          .meta({ id: 'ClientPage' }),
-      ),
-    ),
-  },
+  responses: documentResponses('A page of clients', pageSchema('clients', CLIENT).meta({ id: 'ClientPage' })),
 });
 const SHOW = createRoute({
   ...LIST,
@@ -140,7 +117,7 @@ const SHOW = createRoute({
   summary: 'Read a host',
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: {
-    200: response('The host', documentContent(HOST)),
+    ...documentResponses('The host', HOST),
     304: response('Unchanged since the version in If-None-Match'),
   },
 });
@@ -166,9 +143,7 @@ export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: Deliv
     summary: 'Read the current or an earlier content of a boot file by its SHA-256 hash',
   });
   for (const route of [present, earlier])
-    addRoute(app, route, async (c) =>
-      respond(c, (await ensureReadable(c.var, parts)) ?? (await readFile(parts, c.var, owner))),
-    );
+    addReadRoute(app, route, parts, async (c) => respond(c, await readFile(parts, c.var, owner)));
 }
 
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
@@ -177,22 +152,13 @@ export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
   // The gateways' reports change without a new version, so a response that uses them is not shared.
   const keyOf = (query: Filter) =>
     (query.conditions ?? query.search) ? randomUUID() : JSON.stringify(query);
-  const ifReadable = async (
-    c: PortContext,
-    answer: () => Promise<Response> | Response,
-  ): Promise<Response> => {
-    const problem = await ensureReadable(c.var, parts);
-    return problem === null ? answer() : respond(c, problem);
-  };
   const list = (c: PortContext, collection: 'hosts' | 'clients', query: Filter) =>
-    ifReadable(c, () =>
-      answerDocument(c, scheduler, `${collection} ${keyOf(query)}`, (view) =>
-        readPage(view, collection, query, gatewayContacts.vms),
-      ),
+    answerDocument(c, scheduler, `${collection} ${keyOf(query)}`, (view) =>
+      readPage(view, collection, query, gatewayContacts.vms),
     );
-  addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
-  addRoute(app, LIST_CLIENTS, (c) => list(c, 'clients', c.req.valid('query')));
-  addRoute(app, SHOW, (c) => ifReadable(c, async () => respond(c, await showHost(c.var, parts))));
+  addReadRoute(app, LIST, parts, (c) => list(c, 'hosts', c.req.valid('query')));
+  addReadRoute(app, LIST_CLIENTS, parts, (c) => list(c, 'clients', c.req.valid('query')));
+  addReadRoute(app, SHOW, parts, async (c) => respond(c, await showHost(c.var, parts)));
   fileRoutes(app, 'Host', parts);
 }
 

@@ -6,7 +6,7 @@ import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { allows } from '../../../core/credentials/credential.ts';
 import type { Answer } from '../../../core/http/answer.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
-import { documentContent, FORMAT_QUERY, WRITE_QUERY } from '../../../core/manage/base/common.ts';
+import { documentResponses, FORMAT_QUERY, WRITE_QUERY } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import { WriteSize } from '../../../core/manage/commands/write-size.ts';
 import { CONDITIONAL_HEADERS, conditionsOfRecord } from '../../../core/manage/write/conditions.ts';
@@ -15,14 +15,7 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideSchemaOf } from '../../../core/routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import {
-  jsonBody,
-  jsonDescribedBy,
-  needs,
-  queryOf,
-  response,
-  SWITCH,
-} from '../../../core/routing/schemas.ts';
+import { jsonBody, jsonDescribedBy, needs, queryOf, SWITCH } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
 import { addressCommand, HOST_INPUT, putHost } from './host-commands.ts';
@@ -39,14 +32,10 @@ const PUT = createRoute({
   summary: 'Register or change a host. Omitted fields stay unchanged',
   ...needs(['rules']),
   request: { ...request, body: jsonBody(jsonDescribedBy(HOST_INPUT.meta({ id: 'HostInput' }))) },
-  responses: {
-    200: response(
-      'The host. If the caller may not read hosts, or if the host was removed after the write, the response only confirms the write',
-      documentContent(
-        HOST.partial().meta({ id: 'WrittenHost' }) satisfies WideSchemaOf<Partial<ManagedHost>>,
-      ),
-    ),
-  },
+  responses: documentResponses(
+    'The host. If the caller may not read hosts, or if the host was removed after the write, the response only confirms the write',
+    HOST.partial().meta({ id: 'WrittenHost' }) satisfies WideSchemaOf<Partial<ManagedHost>>,
+  ),
 });
 const PATCH = createRoute({
   ...PUT,

@@ -18,20 +18,19 @@ import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import {
+  addReadRoute,
   cursorOf,
   documentAnswer,
-  documentContent,
-  ensureReadable,
+  documentResponses,
   LIMIT,
   nameIn,
   pageSize,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { type Document, documentOf, record } from '../../../core/render/document.ts';
-import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
 import type { Steps } from '../../../core/steps.ts';
 import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
 import type { GuestStates } from '../../delivery/states/guest-states.ts';
@@ -69,32 +68,28 @@ const STATES = createRoute({
     'Count the served, refused, silent (no recent request) and failed hosts of each network, on all nodes',
   ...needs(['read', 'rules']),
   request: { query: queryOf(z.object(READ_QUERY)) },
-  responses: {
-    200: response(
-      'The counts, as of the time in `surveyed`',
-      documentContent(
-        z
-          .object({
-            total: COUNTS,
-            networks: z.array(
-              COUNTS.extend({ name: z.string() } satisfies ShapeOf<Omit<NetworkCounts, keyof StateCounts>>),
-            ),
-            withoutHost: z
-              .array(
-                z.object({ network: z.string(), refused: z.int() } satisfies ShapeOf<
-                  FleetStates['withoutHost'][number]
-                >),
-              )
-              .describe('The number of refused addresses without a host in each network, highest first'),
-            tenants: z.array(z.string()).describe(`The names of up to ${MAX_TENANTS} tenants`),
-            truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
-            surveyed: QUERIED_AT,
-            silent: UNRESPONSIVE_NODES,
-          } satisfies ShapeOf<FleetStates>)
-          .meta({ id: 'FleetStates' }),
-      ),
-    ),
-  },
+  responses: documentResponses(
+    'The counts, as of the time in `surveyed`',
+    z
+      .object({
+        total: COUNTS,
+        networks: z.array(
+          COUNTS.extend({ name: z.string() } satisfies ShapeOf<Omit<NetworkCounts, keyof StateCounts>>),
+        ),
+        withoutHost: z
+          .array(
+            z.object({ network: z.string(), refused: z.int() } satisfies ShapeOf<
+              FleetStates['withoutHost'][number]
+            >),
+          )
+          .describe('The number of refused addresses without a host in each network, highest first'),
+        tenants: z.array(z.string()).describe(`The names of up to ${MAX_TENANTS} tenants`),
+        truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
+        surveyed: QUERIED_AT,
+        silent: UNRESPONSIVE_NODES,
+      } satisfies ShapeOf<FleetStates>)
+      .meta({ id: 'FleetStates' }),
+  ),
 });
 
 const HOST_STATUS = z.object({
@@ -167,32 +162,28 @@ const HOST_LIST = createRoute({
       }),
     ),
   },
-  responses: {
-    200: response(
-      'A page of hosts',
-      documentContent(
-        z
-          .object({
-            hosts: z.array(
-              HOST.extend({
-                standing: HOST_STATUS.nullable().describe(
-                  'The status of the guest. Null until the cluster members have been queried once',
-                ),
-                vm: HOST_VM.optional().describe("The host's running VM, if a gateway reports one"),
-              } satisfies ShapeOf<AddedToHost>),
+  responses: documentResponses(
+    'A page of hosts',
+    z
+      .object({
+        hosts: z.array(
+          HOST.extend({
+            standing: HOST_STATUS.nullable().describe(
+              'The status of the guest. Null until the cluster members have been queried once',
             ),
-            cursor: z.string().nullable(),
-            total: z
-              .int()
-              .optional()
-              .describe('The number of matching hosts on all pages. Absent with the default sort order'),
-            surveyed: QUERIED_AT.nullable(),
-            silent: UNRESPONSIVE_NODES,
-          } satisfies ShapeOf<PageOfAdded>)
-          .meta({ id: 'RosterPage' }),
-      ),
-    ),
-  },
+            vm: HOST_VM.optional().describe("The host's running VM, if a gateway reports one"),
+          } satisfies ShapeOf<AddedToHost>),
+        ),
+        cursor: z.string().nullable(),
+        total: z
+          .int()
+          .optional()
+          .describe('The number of matching hosts on all pages. Absent with the default sort order'),
+        surveyed: QUERIED_AT.nullable(),
+        silent: UNRESPONSIVE_NODES,
+      } satisfies ShapeOf<PageOfAdded>)
+      .meta({ id: 'RosterPage' }),
+  ),
 });
 
 /**
@@ -201,14 +192,10 @@ const HOST_LIST = createRoute({
  */
 export function stateRoutes(app: PortApp, parts: DeliveryParts): void {
   const { feed, guestCounter, scans, gatewayContacts } = parts;
-  addRoute(app, STATES, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, STATES, parts, async (c) => {
     return respondWith(c, ok({ body: await guestCounter.countHosts(), version: feed.version }));
   });
-  addRoute(app, HOST_LIST, async (c) => {
-    const problem = await ensureReadable(c.var, parts);
-    if (problem !== null) return respond(c, problem);
+  addReadRoute(app, HOST_LIST, parts, async (c) => {
     const { name, search, network, tenant, profile, state, reboot, sort, order, natural, limit, cursor } =
       c.req.valid('query');
     const after = cursor === undefined ? null : parseWithSchema(SORT_KEY, nameIn(cursor));

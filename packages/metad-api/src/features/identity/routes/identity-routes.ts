@@ -17,13 +17,12 @@ import { answerOf } from '../../../core/http/answer.ts';
 import { badRequest, type Problem } from '../../../core/http/problem.ts';
 import {
   documentAnswer,
-  documentContent,
+  documentResponses,
   type ManageParts,
   READ_QUERY,
-  WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { refuseConditions } from '../../../core/manage/write/conditions.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { problemAnswer } from '../../../core/render/render.ts';
 import { clusterTimeOf } from '../../../core/replica.ts';
@@ -80,9 +79,9 @@ const READ = createRoute({
   summary: 'Show the issuer of identity tokens, and its keys',
   ...needs(['read', 'rules']),
   request: { query: queryOf(z.object(READ_QUERY)) },
-  responses: { 200: response('The settings and the keys', documentContent(IDENTITY)) },
+  responses: documentResponses('The settings and the keys', IDENTITY),
 });
-const request = { query: WRITE_QUERY, headers: WRITE_HEADERS };
+const request = WRITE_REQUEST;
 const TURN_OFF = createRoute({
   method: 'delete',
   path: '/v1/identity',
