@@ -65,17 +65,12 @@ export function openForWriting(
   return namingFile(file, () => {
     refuseLink(file);
     createPrivately(file);
-    const db = new Database(file, { timeout: options.busyTimeoutMs });
-    try {
-      setPragmas(db, ...options.pragmas);
+    return connect(file, {}, options, (db) => {
       db.transaction(() => createOrCheck(db, file, format)).immediate();
       checkWritable(db, file, format);
       quickCheck(db, file, format);
-    } catch (error) {
-      db.close();
-      throw error;
-    }
-    return db;
+      return db;
+    });
   });
 }
 
@@ -85,35 +80,37 @@ export function openForReading(
   format: FileFormat,
   options: ConnectionOptions,
 ): Database.Database {
+  const check = (db: Database.Database) => {
+    checkFormat(db, file, format);
+    return db;
+  };
   return namingFile(
     file,
-    () => {
-      const db = new Database(file, { readonly: true, fileMustExist: true, timeout: options.busyTimeoutMs });
-      try {
-        setPragmas(db, ...options.pragmas);
-        checkFormat(db, file, format);
-      } catch (error) {
-        db.close();
-        throw error;
-      }
-      return db;
-    },
+    () => connect(file, { readonly: true, fileMustExist: true }, options, check),
     format.advice,
   );
 }
 
 /** Opens another writing connection to a database that this process has open, and passes it to `use`. */
 export function openAgain<T>(file: string, options: ConnectionOptions, use: (db: Database.Database) => T): T {
-  return namingFile(file, () => {
-    const db = new Database(file, { fileMustExist: true, timeout: options.busyTimeoutMs });
-    try {
-      setPragmas(db, ...options.pragmas);
-      return use(db);
-    } catch (error) {
-      db.close();
-      throw error;
-    }
-  });
+  return namingFile(file, () => connect(file, { fileMustExist: true }, options, use));
+}
+
+/** Opens a connection and passes it to `use`. The connection stays open unless that throws. */
+function connect<T>(
+  file: string,
+  mode: Database.Options,
+  options: ConnectionOptions,
+  use: (db: Database.Database) => T,
+): T {
+  const db = new Database(file, { ...mode, timeout: options.busyTimeoutMs });
+  try {
+    setPragmas(db, ...options.pragmas);
+    return use(db);
+  } catch (error) {
+    db.close();
+    throw error;
+  }
 }
 
 /** The name by which SQLite opens `file` with an option. See https://www.sqlite.org/uri.html. */

@@ -20,19 +20,22 @@ import { dirname, join, resolve } from 'node:path';
 import { removeFile } from './large-files.ts';
 import { isSystemError, namingFile, namingFileAsync, StoreError } from './store-error.ts';
 
+/** Opens a file for the duration of `use`. A new file is private. */
+export function withHandle<T>(file: string, flags: 'r' | 'r+' | 'w', use: (handle: number) => T): T {
+  const handle = openSync(file, flags, PRIVATE_FILE);
+  try {
+    return use(handle);
+  } finally {
+    closeSync(handle);
+  }
+}
+
 /**
  * Syncs a file. Never use it for the main file of a database that this process has open: closing any handle of that
  * file releases the process's POSIX locks on it. A write-ahead log has no such locks.
  */
 export function syncFile(file: string): void {
-  namingFile(file, () => {
-    const handle = openSync(file, 'r');
-    try {
-      fsyncSync(handle);
-    } finally {
-      closeSync(handle);
-    }
-  });
+  namingFile(file, () => withHandle(file, 'r', (handle) => fsyncSync(handle)));
 }
 
 /** `syncFile` without blocking the thread. */

@@ -1,16 +1,8 @@
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  readSync,
-  writeSync,
-} from 'node:fs';
+import { existsSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs';
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { WalRow } from './checkpoint.ts';
+import { withHandle } from './durable-file.ts';
 import { isSystemError, namingFile, unlessFull } from './store-error.ts';
 
 /*
@@ -33,14 +25,7 @@ export function rewriteWal(file: string, db: Database.Database): void {
   const bytes = usedWalBytes(db);
   if (bytes === 0) return;
   const wal = `${file}-wal`;
-  namingFile(wal, () => {
-    const handle = openSync(wal, 'r+');
-    try {
-      rewrite(handle, bytes);
-    } finally {
-      closeSync(handle);
-    }
-  });
+  namingFile(wal, () => withHandle(wal, 'r+', (handle) => rewrite(handle, bytes)));
 }
 
 /**
@@ -69,14 +54,7 @@ export function hasWalHeader(database: string): boolean {
   const wal = `${database}-wal`;
   if (!existsSync(wal)) return false;
   const header = Buffer.alloc(WAL_HEADER_BYTES);
-  namingFile(wal, () => {
-    const handle = openSync(wal, 'r');
-    try {
-      readSync(handle, header);
-    } finally {
-      closeSync(handle);
-    }
-  });
+  namingFile(wal, () => withHandle(wal, 'r', (handle) => readSync(handle, header)));
   return header.some((byte) => byte !== 0);
 }
 
@@ -87,16 +65,13 @@ export const MIN_WAL_BYTES = 2 * 1024 * 1024;
 
 /** Durably overwrites a write-ahead log that is no longer in use with zeros, and shortens it to `MIN_WAL_BYTES`. */
 export function blankWal(file: string): void {
-  const handle = openSync(file, 'r+');
-  try {
+  withHandle(file, 'r+', (handle) => {
     const bytes = Math.min(fstatSync(handle).size, MIN_WAL_BYTES);
     ftruncateSync(handle, bytes);
     // A copy-on-write file system needs free space even to overwrite a file.
     if (!writeZeros(handle, 0, bytes)) ftruncateSync(handle, 0);
     fsyncSync(handle);
-  } finally {
-    closeSync(handle);
-  }
+  });
 }
 
 /**
@@ -105,18 +80,15 @@ export function blankWal(file: string): void {
  * unchanged, if the disk has no space.
  */
 export function reserveFile(file: string, bytes: number): boolean {
-  return namingFile(file, () => {
-    const handle = openSync(file, 'r+');
-    try {
+  return namingFile(file, () =>
+    withHandle(file, 'r+', (handle) => {
       const { size } = fstatSync(handle);
       if (size >= bytes) return true;
       const hasSpace = writeZeros(handle, size, bytes);
       if (!hasSpace) ftruncateSync(handle, size);
       return hasSpace;
-    } finally {
-      closeSync(handle);
-    }
-  });
+    }),
+  );
 }
 
 function writeZeros(handle: number, from: number, to: number): boolean {

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { closeSync, fstatSync, openSync, readSync, statSync, writeSync } from 'node:fs';
+import { fstatSync, readSync, statSync, writeSync } from 'node:fs';
 import type { SnapshotMeta } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
@@ -12,6 +12,7 @@ import {
 import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import type { Version } from '../commands/version.ts';
 import { checkPages, checkSchema, type FileFormat, openForReading } from '../files/database.ts';
+import { withHandle } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { decoding, isSystemError, namingFile, StoreError } from '../files/store-error.ts';
 
@@ -131,7 +132,8 @@ export function sealSnapshot(file: string, { cluster, confirmedBy = [], survivor
     db.close();
   }
   const offset = withDatabase(file, (opened) => findChecksum(file, opened, placeholder));
-  overwrite(file, offset, checksumOf(file, offset));
+  const checksum = checksumOf(file, offset);
+  withHandle(file, 'r+', (handle) => writeSync(handle, checksum, 0, CHECKSUM_BYTES, offset));
 }
 
 /** Reads the manifest and checks the whole file against its checksum, and its schema. Throws a StoreError. */
@@ -170,12 +172,9 @@ export function readSurvivor(file: string): Survivor | null {
 /** The reason why a file can't be read; null if it can. SQLite's own error would not give the reason. */
 function unreadableReason(file: string): string | null {
   try {
-    const handle = openSync(file, 'r');
-    try {
-      return fstatSync(handle).isDirectory() ? 'it is a directory, not a backup' : null;
-    } finally {
-      closeSync(handle);
-    }
+    return withHandle(file, 'r', (handle) =>
+      fstatSync(handle).isDirectory() ? 'it is a directory, not a backup' : null,
+    );
   } catch (error) {
     if (!isSystemError(error)) throw error;
     return error.code === 'ENOENT' || error.code === 'ENOTDIR' ? 'there is no such file' : error.message;
@@ -232,12 +231,7 @@ function findChecksum(file: string, db: Database.Database, checksum: Buffer): nu
   const pageBytes = Number(db.pragma('page_size', { simple: true }));
   const page = Buffer.alloc(pageBytes);
   const start = (Number(root.get(MANIFEST_TABLE)) - 1) * pageBytes;
-  const handle = openSync(file, 'r');
-  try {
-    readSync(handle, page, 0, pageBytes, start);
-  } finally {
-    closeSync(handle);
-  }
+  withHandle(file, 'r', (handle) => readSync(handle, page, 0, pageBytes, start));
   const offset = page.indexOf(checksum);
   if (checksum.length !== CHECKSUM_BYTES || offset < 0)
     throw damaged(file, 'its checksum is missing or invalid');
@@ -250,8 +244,7 @@ const chunkBytes = 1024 * 1024;
 function checksumOf(file: string, offset: number): Buffer {
   const hash = createHash('sha256');
   const chunk = Buffer.alloc(chunkBytes);
-  const handle = openSync(file, 'r');
-  try {
+  return withHandle(file, 'r', (handle) => {
     let position = 0;
     for (;;) {
       const count = readSync(handle, chunk, 0, chunkBytes, position);
@@ -262,9 +255,7 @@ function checksumOf(file: string, offset: number): Buffer {
       hash.update(chunk.subarray(0, count));
       position += count;
     }
-  } finally {
-    closeSync(handle);
-  }
+  });
 }
 
 function withDatabase<T>(file: string, query: (db: Database.Database) => T): T {
@@ -273,15 +264,6 @@ function withDatabase<T>(file: string, query: (db: Database.Database) => T): T {
     return namingFile(file, () => query(db), SNAPSHOT_FILE.advice);
   } finally {
     db.close();
-  }
-}
-
-function overwrite(file: string, offset: number, bytes: Buffer): void {
-  const handle = openSync(file, 'r+');
-  try {
-    writeSync(handle, bytes, 0, bytes.length, offset);
-  } finally {
-    closeSync(handle);
   }
 }
 

@@ -1,6 +1,7 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import {  readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { assert } from '@metad/raft-core';
+import { withHandle } from '../files/durable-file.ts';
 import { namingFile, namingFileAsync } from '../files/store-error.ts';
 import type { SnapshotManifest } from './snapshot-manifest.ts';
 
@@ -36,15 +37,12 @@ export class SnapshotReader {
 
   readSync(offset: number, maxBytes: number): Uint8Array {
     const length = this.#length(offset, maxBytes);
-    return namingFile(this.#file, () => {
-      const handle = openSync(this.#file, 'r');
-      try {
+    return namingFile(this.#file, () =>
+      withHandle(this.#file, 'r', (handle) => {
         const chunk = Buffer.alloc(length);
         return chunk.subarray(0, readSync(handle, chunk, 0, length, offset));
-      } finally {
-        closeSync(handle);
-      }
-    });
+      }),
+    );
   }
 
   /** Must not be called while a read is in progress. */

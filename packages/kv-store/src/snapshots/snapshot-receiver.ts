@@ -1,8 +1,8 @@
-import { closeSync, openSync, writeSync } from 'node:fs';
+import { writeSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { assert, type SnapshotMeta } from '@metad/raft-core';
-import { PRIVATE_FILE, removeDatabase } from '../files/durable-file.ts';
+import { PRIVATE_FILE, removeDatabase, withHandle } from '../files/durable-file.ts';
 import { namingFile, namingFileAsync, StoreError } from '../files/store-error.ts';
 import { markHandled } from '../files/worker.ts';
 import { runSnapshotJob, runSnapshotWorker, type SnapshotJob } from './snapshot-jobs.ts';
@@ -93,14 +93,11 @@ export class SnapshotReceiver {
 
   writeSync(offset: number, chunk: Uint8Array): ChunkOutcome {
     if (!this.#expects(offset, chunk)) return { type: 'misplaced', offset: this.#offset };
-    namingFile(this.file, () => {
-      const handle = openSync(this.file, offset === 0 ? 'w' : 'r+', PRIVATE_FILE);
-      try {
-        this.#checkFullyWritten(writeSync(handle, chunk, 0, chunk.byteLength, offset), chunk);
-      } finally {
-        closeSync(handle);
-      }
-    });
+    namingFile(this.file, () =>
+      withHandle(this.file, offset === 0 ? 'w' : 'r+', (handle) =>
+        this.#checkFullyWritten(writeSync(handle, chunk, 0, chunk.byteLength, offset), chunk),
+      ),
+    );
     return this.#advance(chunk);
   }
 
