@@ -53,23 +53,41 @@ export function* readHistoryPage(
   const present = view.version();
   const { before, scope, limit, branches } = query;
   const newest = before === null ? present : version(Math.max(0, Math.min(present, before - 1)));
-  const page = new HistoryPage({ scope, limit, branches });
   const meter = new StepMeter();
+  /** Includes the versions that are not listed. The values that they replaced are the results of older changes. */
+  const entries: (HistoryEntry & { readonly isListed: boolean })[] = [];
+  let [listed, pageCharacters] = [0, 0];
+  let next: Version | null = null;
   for (const entry of entriesDownFrom(view, newest)) {
     const hasUnknownChanges = entry.changes === null;
     if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
     if (hasUnknownChanges && !(yield* mayConcern(view, entry, scope, meter))) continue;
-    // Versions of other authors are added without being listed. The values that they replaced are the results of older
-    // changes that are listed.
-    const isByOtherAuthor = !entry.author.toLowerCase().includes(query.author);
-    if (!page.add(entry, isByOtherAuthor || (hasUnknownChanges && isOutsideBranches(view, entry, query))))
+    if (meter.shouldYieldAfter(QUERY_COST + (entry.changes?.length ?? 0), charactersOf(entry.changes))) yield;
+    const changes = entry.changes?.filter((change) => scope.covers(change)) ?? null;
+    const isListedRepair = isRepair(entry) && scope.covers({ kind: 'data', path: ROOT, before: null });
+    if (changes?.length === 0 && !isListedRepair) continue;
+    if (listed >= limit || pageCharacters > MAX_PAGE_CHARACTERS) {
+      next = entries.at(-1)?.version ?? null;
       break;
-    const changes = entry.changes ?? [];
-    const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
-    if (meter.shouldYieldAfter(QUERY_COST + changes.length, characters)) yield;
+    }
+    const isListed =
+      entry.author.toLowerCase().includes(query.author) &&
+      !(hasUnknownChanges && isOutsideBranches(view, entry, query));
+    entries.push({ ...entry, changes, isListed });
+    if (isListed) listed += 1;
+    pageCharacters += charactersOf(changes) + (changes?.length ?? 0) * CHANGE_OVERHEAD_CHARACTERS;
   }
-  const after = new AfterValues(valuesAt(newest, view, yield* indexes.after(view, newest)));
-  return ok(yield* page.document(view, after, query.namesOwners));
+  const values = new AfterValues(valuesAt(newest, view, yield* indexes.after(view, newest)));
+  const changes: Document[] = [];
+  for (const entry of entries) {
+    const document = yield* entryDocument(view, entry, query, values, meter);
+    if (document !== null && entry.isListed) changes.push(document);
+  }
+  return ok(record({ from: view.historyStart(), changes, next }));
+}
+
+function charactersOf(changes: HistoryEntry['changes']): number {
+  return changes?.reduce((sum, change) => sum + charactersIn(change), 0) ?? 0;
 }
 
 /** Returns a function that finds the value of a path at a version. Its result is undefined if the value is unknown. */
@@ -80,55 +98,6 @@ function valuesAt(at: Version, view: StateView, index: HistoryIndex) {
     if (later !== undefined) return later.isErased ? undefined : priorDocument(change.kind, later.before);
     return unlisted === undefined ? presentDocument(view, change) : undefined;
   };
-}
-
-/** Collects the entries of a page. Entries must be added from the newest to the oldest. */
-class HistoryPage {
-  readonly #scope: RequestedScope;
-  readonly #limit: number;
-  readonly #branches: HistoryQuery['branches'];
-  readonly #entries: HistoryEntry[] = [];
-  readonly #unlisted = new Set<Version>();
-  #characters = 0;
-  #hasMore = false;
-
-  constructor(options: Pick<HistoryQuery, 'scope' | 'limit' | 'branches'>) {
-    this.#branches = options.branches;
-    this.#scope = options.scope;
-    this.#limit = options.limit;
-  }
-
-  /** Adds an entry, which is not listed if it `isUnlisted`. Returns false when the page is complete. */
-  add(entry: HistoryEntry, isUnlisted: boolean): boolean {
-    const changes = entry.changes?.filter((change) => this.#scope.covers(change)) ?? null;
-    const isListedRepair = isRepair(entry) && this.#scope.covers({ kind: 'data', path: ROOT, before: null });
-    if (changes?.length === 0 && !isListedRepair) return true;
-    if (this.#entries.length - this.#unlisted.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
-      this.#hasMore = true;
-      return false;
-    }
-    if (isUnlisted) this.#unlisted.add(entry.version);
-    this.#entries.push({ ...entry, changes });
-    for (const change of changes ?? []) this.#characters += charactersIn(change) + CHANGE_OVERHEAD_CHARACTERS;
-    return true;
-  }
-
-  *document(view: StateView, after: AfterValues, namesOwners: boolean): Steps<Document> {
-    const meter = new StepMeter();
-    const changes: Document[] = [];
-    for (const entry of this.#entries) {
-      const document = yield* entryDocument(entry, {
-        after,
-        view,
-        meter,
-        branches: this.#branches,
-        namesOwners,
-      });
-      if (document !== null && !this.#unlisted.has(entry.version)) changes.push(document);
-    }
-    const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
-    return record({ from: view.historyStart(), changes, next });
-  }
 }
 
 /** Finds the value after each change. The changes must be visited from the newest to the oldest. */
@@ -160,17 +129,11 @@ class AfterValues {
 
 /** Renders one version of the history. Returns null if all its values are the same before and after. */
 function* entryDocument(
+  view: StateView,
   { version, time, author, changes, isUndoable }: HistoryEntry,
-  {
-    after: values,
-    view,
-    meter,
-    branches,
-    namesOwners,
-  }: { after: AfterValues; view: StateView; meter: StepMeter } & Pick<
-    HistoryQuery,
-    'branches' | 'namesOwners'
-  >,
+  { branches, namesOwners }: HistoryQuery,
+  values: AfterValues,
+  meter: StepMeter,
 ): Steps<Document | null> {
   const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable };
   if (changes === null) {

@@ -90,73 +90,68 @@ interface ReadOptions {
  * Responds to GET requests for `/v1/data` and `/v1/mapping`: with a whole branch, a page of its leaves, or the branch
  * at an earlier version. Each page shows one version, but two pages may show different versions.
  */
-export class TreeReads {
-  readonly #kind: TreeKind;
-  readonly #parts: ManageParts;
+export async function readTree(kind: TreeKind, request: ReadRequest, parts: ManageParts): Promise<Result> {
+  const { http, identity, path, query, search, form } = request;
+  const { feed, freshness, settings, scheduler } = parts;
+  const lack = findReadLack(identity, kind.tree, path);
+  if (lack !== null) return lack;
+  const stored = kind.locate(path);
+  const asked = readOptions(query, path === ROOT ? ROOT : (stored ?? path));
+  if (asked.type === 'problem') return asked.problem;
+  const problem = await freshness.ensure(http, search, 'linearizable');
+  if (problem !== null) return problem;
+  const { page, at } = asked.value;
+  // A mirror needs every client that /v1/changes reports. Both routes require the same scopes.
+  const hasAllClients = page?.includesHidden === true && !search?.has('network');
+  const selection = stored === null ? null : select(kind.tree, path, stored, hasAllClients);
+  if (at !== null && selection !== null) return readPast(selection, at, request, parts);
+  const { format } = page === null ? form : documentForm(form);
+  const lag = await catchUpWithTags(http, { query: search, format }, parts);
+  if (lag !== null) return lag;
+  if (selection === null) return NOT_FOUND;
+  const { concerns } = selection;
+  // The notifications behind ETags and long polls omit changes of hidden values, and of a value's lease.
+  const isConditional = !page?.includesHidden && !page?.omitsLeased;
+  if (isConditional && search !== null && isWait(search))
+    await waitForChange(http, { format, concerns }, parts);
+  const unchanged = (version: Version) =>
+    isConditional ? findUnchanged(http, feed, { version, format, concerns }) : null;
+  const ask = (view: StateView, version: Version): ScheduledRead => ({
+    key: `${formKeyOf(form)} ${JSON.stringify(page)} ${selection.key}`,
+    form,
+    version,
+    read: () =>
+      page === null
+        ? readWhole(view, selection, wholeTreeLimits(settings), form)
+        : readPage(view, selection, page, form),
+    unchanged: () => unchanged(version),
+  });
+  return unlessUnchanged(await scheduler.run(ask, form, http), unchanged);
+}
 
-  constructor(kind: TreeKind, parts: ManageParts) {
-    this.#kind = kind;
-    this.#parts = parts;
-  }
-
-  async get(request: ReadRequest): Promise<Result> {
-    const { http, identity, path, query, search, form } = request;
-    const { feed, freshness, settings, scheduler } = this.#parts;
-    const lack = findReadLack(identity, this.#kind.tree, path);
-    if (lack !== null) return lack;
-    const stored = this.#kind.locate(path);
-    const asked = readOptions(query, path === ROOT ? ROOT : (stored ?? path));
-    if (asked.type === 'problem') return asked.problem;
-    const problem = await freshness.ensure(http, search, 'linearizable');
-    if (problem !== null) return problem;
-    const { page, at } = asked.value;
-    // A mirror needs every client that /v1/changes reports. Both routes require the same scopes.
-    const hasAllClients = page?.includesHidden === true && !search?.has('network');
-    const selection = stored === null ? null : select(this.#kind.tree, path, stored, hasAllClients);
-    if (at !== null && selection !== null) return this.#past(selection, at, request);
-    const { format } = page === null ? form : documentForm(form);
-    const lag = await catchUpWithTags(http, { query: search, format }, this.#parts);
-    if (lag !== null) return lag;
-    if (selection === null) return NOT_FOUND;
-    const { concerns } = selection;
-    // The notifications behind ETags and long polls omit changes of hidden values, and of a value's lease.
-    const isConditional = !page?.includesHidden && !page?.omitsLeased;
-    if (isConditional && search !== null && isWait(search))
-      await waitForChange(http, { format, concerns }, this.#parts);
-    const unchanged = (version: Version) =>
-      isConditional ? findUnchanged(http, feed, { version, format, concerns }) : null;
-    const ask = (view: StateView, version: Version): ScheduledRead => ({
-      key: `${formKeyOf(form)} ${JSON.stringify(page)} ${selection.key}`,
-      form,
-      version,
-      read: () =>
-        page === null
-          ? readWhole(view, selection, wholeTreeLimits(settings), form)
-          : readPage(view, selection, page, form),
-      unchanged: () => unchanged(version),
-    });
-    return unlessUnchanged(await scheduler.run(ask, form, http), unchanged);
-  }
-
-  /** Responds with the content at an earlier version. */
-  async #past(selection: Selection, version: Version, { http, query, form }: ReadRequest): Promise<Result> {
-    const { feed, freshness, settings, scheduler, readPastTree } = this.#parts;
-    if (readPastTree === undefined) return badRequest('this node does not serve earlier versions');
-    const problem = await freshness.ensureVersion(version, http, query.consistency ?? 'linearizable');
-    if (problem !== null) return problem;
-    const ask = (view: StateView, now: Version): ScheduledRead => ({
-      key: `${formKeyOf(form)} ${version} ${selection.key}`,
-      form,
-      version,
-      *read() {
-        const leaves = yield* readPastTree(view, { ...selection, version }, wholeTreeLimits(settings));
-        if (leaves.type === 'problem') return { ...leaves, version: now };
-        return yield* show(selection, leaves.value, form, version);
-      },
-    });
-    const read = { version, format: form.format, concerns: selection.concerns };
-    return unlessUnchanged(await scheduler.run(ask, form, http), () => findUnchanged(http, feed, read));
-  }
+/** Responds with the content at an earlier version. */
+async function readPast(
+  selection: Selection,
+  version: Version,
+  { http, query, form }: ReadRequest,
+  parts: ManageParts,
+): Promise<Result> {
+  const { feed, freshness, settings, scheduler, readPastTree } = parts;
+  if (readPastTree === undefined) return badRequest('this node does not serve earlier versions');
+  const problem = await freshness.ensureVersion(version, http, query.consistency ?? 'linearizable');
+  if (problem !== null) return problem;
+  const ask = (view: StateView, now: Version): ScheduledRead => ({
+    key: `${formKeyOf(form)} ${version} ${selection.key}`,
+    form,
+    version,
+    *read() {
+      const leaves = yield* readPastTree(view, { ...selection, version }, wholeTreeLimits(settings));
+      if (leaves.type === 'problem') return { ...leaves, version: now };
+      return yield* show(selection, leaves.value, form, version);
+    },
+  });
+  const read = { version, format: form.format, concerns: selection.concerns };
+  return unlessUnchanged(await scheduler.run(ask, form, http), () => findUnchanged(http, feed, read));
 }
 
 /**

@@ -15,7 +15,7 @@ import { mappingTree } from '../commands/mapping-tree.ts';
 import { NETWORK_QUERY, readNetwork } from '../commands/named-network.ts';
 import { deleteFromTree, type TreeKind, writeTree } from '../commands/tree-commands.ts';
 import { WriteSize } from '../commands/write-size.ts';
-import { TREE_QUERY, TreeReads } from '../read/tree-reads.ts';
+import { readTree, TREE_QUERY } from '../read/tree-reads.ts';
 import { CONDITIONAL_HEADERS, readConditions } from '../write/conditions.ts';
 import { WRITE_RESPONSES, write } from '../write/write.ts';
 
@@ -96,7 +96,7 @@ function readRoute(app: PortApp, { kind, path, name }: TreeRoute, parts: ManageP
   addRoute(app, route, async (c) => {
     const asked = kindFor(c, kind, parts);
     if (asked.type === 'problem') return respond(c, asked.problem);
-    return respond(c, await new TreeReads(asked.value, parts).get({ ...c.var, query: c.req.valid('query') }));
+    return respond(c, await readTree(asked.value, { ...c.var, query: c.req.valid('query') }, parts));
   });
 }
 

@@ -167,6 +167,22 @@ export class ClusterRequests {
     });
   }
 
+  /**
+   * Returns the reasons why the logs may be missing requests, with the unresponsive members first. Ignores the losses from
+   * before the version or before the time.
+   */
+  findLosses(version: number, time: number): string[] {
+    const ofLosses = this.nodes.flatMap(({ id, failureReason, loss }) => {
+      if (failureReason !== null || loss === null || loss.version < version || loss.time < time) return [];
+      if (loss.cause === 'removal') return 'a node was removed or demoted, so its request log is missing';
+      return loss.cause === 'restart'
+        ? `node ${id} has restarted and lost its request log`
+        : `the request log of node ${id} has reached its address limit`;
+    });
+    const unresponsive = this.nodes.filter(({ failureReason }) => failureReason !== null);
+    return [...unresponsive.map(({ id }) => `node ${id} did not respond`), ...ofLosses];
+  }
+
   /** Finds a member whose quota has turned away an address of this range, at the time `since` or later. */
   findOverflow(range: string, since: number): QueriedNode | undefined {
     return this.nodes.find(({ overflows }) =>

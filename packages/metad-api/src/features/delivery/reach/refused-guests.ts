@@ -164,18 +164,7 @@ export class RefusedGuests {
 
   /** Notes each member whose log may be missing recent requests. */
   #noteLosses(ranges: ReadonlySet<string>): void {
-    for (const { id, failureReason, loss } of this.#clusterRequests.nodes) {
-      if (failureReason !== null) this.#gaps.add(`node ${id} did not respond`);
-      else if (loss === null || loss.time < this.#cutoffTime) continue;
-      else if (loss.cause === 'removal')
-        this.#gaps.add('a node was removed or demoted, so its request log is missing');
-      else
-        this.#gaps.add(
-          loss.cause === 'restart'
-            ? `node ${id} has restarted and lost its request log`
-            : `the request log of node ${id} has reached its address limit`,
-        );
-    }
+    for (const loss of this.#clusterRequests.findLosses(0, this.#cutoffTime)) this.#gaps.add(loss);
     for (const range of ranges) {
       const overflowedNode = this.#clusterRequests.findOverflow(range, this.#cutoffTime);
       if (overflowedNode !== undefined)

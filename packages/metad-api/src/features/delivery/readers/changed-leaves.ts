@@ -1,5 +1,5 @@
 import { ROOT } from '@metad/kv-store/internal';
-import { sorted } from '../../../core/sort.ts';
+import { firstIndexWhere, sorted } from '../../../core/sort.ts';
 import { QUERY_COST, type StepMeter, type Steps } from '../../../core/steps.ts';
 import type { Access } from '../../../core/view/access.ts';
 import type { DataSelection } from './candidates.ts';
@@ -57,13 +57,7 @@ export class ChangedLeaves implements DataSelection {
 
   /** Returns the index of the first key that is not less than `key`. */
   #firstFrom(key: string): number {
-    let [from, to] = [0, this.#keys.length];
-    while (from < to) {
-      const middle = (from + to) >> 1;
-      if ((this.#keys[middle] ?? '') < key) from = middle + 1;
-      else to = middle;
-    }
-    return from;
+    return firstIndexWhere(this.#keys, (one) => one >= key);
   }
 }
 

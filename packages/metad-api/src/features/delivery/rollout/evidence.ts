@@ -145,17 +145,7 @@ export class Evidence {
    * reach any other node.
    */
   #findLossSince(born: number, time = this.#activeSince): string | null {
-    const { nodes } = this.#clusterRequests;
-    const unresponsive = nodes.find(({ failureReason }) => failureReason !== null);
-    if (unresponsive !== undefined) return `node ${unresponsive.id} did not respond`;
-    for (const { id, loss } of nodes) {
-      if (loss === null || loss.version < born || loss.time < time) continue;
-      if (loss.cause === 'removal') return 'a node was removed or demoted, so its request log is missing';
-      return loss.cause === 'restart'
-        ? `node ${id} has restarted and lost its request log`
-        : `the request log of node ${id} has reached its address limit`;
-    }
-    return null;
+    return this.#clusterRequests.findLosses(born, time)[0] ?? null;
   }
 
   /** Like `#findLossSince`, for the losses since this machine can have sent a request. */
