@@ -3,7 +3,7 @@ import { checkOptions, FLAG } from './checks.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
 import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
-import { nameList, type Query } from './exchange.ts';
+import { nameList, parametersOf, type Query } from './exchange.ts';
 import { isNumber, isRecord, isRecords, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import { isHost } from './managed-hosts.ts';
@@ -93,40 +93,16 @@ export class Fleet {
    * and sort the list.
    */
   async roster(given: RosterOptions = {}): Promise<RosterPage> {
-    const {
-      name,
-      search,
-      network,
-      tenant,
-      state,
-      profile,
-      reboot,
-      sort,
-      descending,
-      natural,
-      cursor,
-      pageSize,
-      ...options
-    } = checkOptions(given, { descending: FLAG, natural: FLAG });
+    const options = checkOptions(given, { descending: FLAG, natural: FLAG });
     const query = {
-      name,
-      search,
-      network,
-      tenant,
-      state,
-      profile,
-      reboot,
-      sort,
-      natural: natural ? 'true' : undefined,
-      order: descending ? 'desc' : undefined,
-      cursor,
-      limit: pageSize,
+      ...parametersOf(options, 'name', 'search', 'network', 'tenant', 'state', 'profile', 'reboot', 'sort'),
+      natural: options.natural ? 'true' : undefined,
+      order: options.descending ? 'desc' : undefined,
+      cursor: options.cursor,
+      limit: options.pageSize,
     };
-    return expectDocument(
-      await this.#read('roster', query, options),
-      isHostListPage,
-      'a page of the host list',
-    );
+    const document = await this.#read('roster', query, options);
+    return expectDocument(document, isHostListPage, 'a page of the host list');
   }
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {

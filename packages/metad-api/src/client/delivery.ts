@@ -317,28 +317,15 @@ export class Audience {
   rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
   async rollout(version: number, given: Partial<AppliedOptions> = {}): Promise<Rollout<AppliedState>> {
-    const {
-      states,
-      activeSeconds,
-      pauseSeconds,
-      limit,
-      applied,
-      path,
-      waitSeconds,
-      consistency,
-      ...options
-    } = checkOptions(given, {
-      waitSeconds: AMOUNT,
-      states: TEXTS,
-      applied: FLAG,
-    });
+    const options = checkOptions(given, { waitSeconds: AMOUNT, states: TEXTS, applied: FLAG });
+    const { applied, path, waitSeconds } = options;
     const query = {
-      state: states?.join(),
-      active: activeSeconds,
-      pause: pauseSeconds,
-      limit,
+      state: options.states?.join(),
+      active: options.activeSeconds,
+      pause: options.pauseSeconds,
+      limit: options.limit,
       applied: applied ? 'true' : undefined,
-      consistency,
+      consistency: options.consistency,
       ...(waitSeconds && { wait: 'true', timeout: waitSeconds }),
     };
     const number = String(check('the version', version, VERSION));

@@ -89,6 +89,14 @@ export interface Transport {
 /** Query parameters; those that are undefined or null are left out. */
 export type Query = Readonly<Record<string, string | number | null | undefined>>;
 
+/** Returns the options that are sent as query parameters of the same names. */
+export function parametersOf<Name extends string>(
+  options: { readonly [name in NoInfer<Name>]?: Query[string] },
+  ...names: readonly Name[]
+): Query {
+  return Object.fromEntries(names.map((name) => [name, options[name]]));
+}
+
 /** Builds the request target for a path below `prefix`. It encodes each path segment, and refuses `.` and `..`. */
 export function targetOf(prefix: string, path: string, query: Query = {}): string {
   const segments = check('the path', path, TEXT)

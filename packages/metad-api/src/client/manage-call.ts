@@ -155,15 +155,13 @@ export class ManageCalls {
   readonly #timeoutMs: number;
   readonly #attemptTimeoutMs: number;
   readonly #author: string | undefined;
-  readonly #beforeWrite: (() => Promise<void>) | undefined;
-  readonly #beforeWriteTo: ManageConnectionOptions['beforeWriteTo'];
-  readonly #onOverload: ManageConnectionOptions['onOverload'];
+  readonly #hooks: Pick<ManageConnectionOptions, 'beforeWrite' | 'beforeWriteTo' | 'onOverload'>;
 
   constructor(given: ManageConnectionOptions) {
-    const { token, author, beforeWrite, beforeWriteTo, onOverload, headers, ...options } = checkOptions(
-      given,
-      { ...CONNECTION_RULES, token: HEADER_VALUE },
-    );
+    const { token, author, headers, ...options } = checkOptions(given, {
+      ...CONNECTION_RULES,
+      token: HEADER_VALUE,
+    });
     refuseRestrictions(options);
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#connection = new Connection(
@@ -174,9 +172,7 @@ export class ManageCalls {
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.#attemptTimeoutMs = options.attemptTimeoutMs ?? DEFAULT_ATTEMPT_TIMEOUT_MS;
     this.#author = author;
-    this.#beforeWrite = beforeWrite;
-    this.#beforeWriteTo = beforeWriteTo;
-    this.#onOverload = onOverload;
+    this.#hooks = options;
   }
 
   get version(): number {
@@ -296,25 +292,21 @@ export class ManageCalls {
    * be sent to a hung node, which could apply it on waking up.
    */
   async ask(
-    {
-      method,
-      target,
-      body,
-      isWrite = method !== 'GET',
-      hasAuthor = false,
-      hasKey = false,
-      headers: own,
-      knowledgeOf,
-      isUnrepeatable,
-    }: AskRequest,
+    request: AskRequest,
     given: CallOptions & { readonly attemptTimeoutMs?: number },
   ): Promise<unknown> {
+    const { method, target, body, isWrite = method !== 'GET', hasAuthor, hasKey, knowledgeOf } = request;
     const { attemptTimeoutMs, ...options } = checkOptions(isWrite ? checkWriteOptions(given) : given, {
       attemptTimeoutMs: AMOUNT,
     });
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
-    const headers = { ...JSON_HEADERS, ...own, ...author, ...(hasKey && { 'idempotency-key': randomKey() }) };
+    const headers = {
+      ...JSON_HEADERS,
+      ...request.headers,
+      ...author,
+      ...(hasKey && { 'idempotency-key': randomKey() }),
+    };
     const outgoing = { method, target, headers, body: body === undefined ? undefined : jsonOf(body) };
     return this.#call({
       outgoing,
@@ -322,7 +314,7 @@ export class ManageCalls {
       options,
       classify: classifyDocument,
       attemptTimeoutMs,
-      isUnrepeatable,
+      isUnrepeatable: request.isUnrepeatable,
       choosesNode: true,
       isIdempotent: !isWrite,
       knowledgeOf: knowledgeOf && ((answer) => knowledgeOf(documentOf(answer))),
@@ -375,16 +367,17 @@ export class ManageCalls {
     attemptTimeoutMs = this.#attemptTimeoutMs,
     ...plan
   }: CallParts<T>): Promise<T> {
-    if (plan.isWrite && this.#beforeWrite) await this.#beforeWrite();
-    const isGuarded = plan.isWrite && (plan.choosesNode || this.#beforeWriteTo !== undefined);
-    const guard = async (endpoint: URL) => this.#beforeWriteTo?.(endpoint);
+    const { beforeWrite, beforeWriteTo, onOverload } = this.#hooks;
+    if (plan.isWrite && beforeWrite) await beforeWrite();
+    const isGuarded = plan.isWrite && (plan.choosesNode || beforeWriteTo !== undefined);
+    const guard = async (endpoint: URL) => beforeWriteTo?.(endpoint);
     return call(this.#connection, {
       ...plan,
       classify: (answer) => refuseMetadataPort(answer) ?? plan.classify(answer),
       ...(isGuarded ? { choosesNode: true, guard } : {}),
       outgoing: { ...outgoing, timeLimitMs: attemptTimeoutMs },
       timeoutMs: options.timeoutMs ?? this.#timeoutMs,
-      onOverload: options.timeoutMs === undefined ? this.#onOverload : undefined,
+      onOverload: options.timeoutMs === undefined ? onOverload : undefined,
       signal: options.signal,
     });
   }
@@ -440,12 +433,9 @@ function listIn({ headers }: NodeAnswer, header: string): readonly unknown[] {
 function classifyWriteWithDocument(
   answer: NodeAnswer,
 ): AttemptResult<WriteResult & { readonly document: unknown }> {
-  const classified = classifyWrite(answer);
-  if (classified.type !== 'done') return classified;
-  const document = documentOf(answer);
-  return document === undefined
-    ? unusable('sent a body that is not JSON')
-    : done({ ...classified.value, document });
+  const [write, body] = [classifyWrite(answer), classifyDocument(answer)];
+  if (write.type !== 'done') return write;
+  return body.type === 'done' ? done({ ...write.value, document: body.value }) : body;
 }
 
 function classifyDocument(answer: NodeAnswer): AttemptResult<unknown> {

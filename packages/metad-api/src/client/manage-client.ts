@@ -21,7 +21,7 @@ import {
   type UndoBody,
 } from './documents.ts';
 import { DryRuns } from './dry-runs.ts';
-import { nameList, targetOf } from './exchange.ts';
+import { nameList, parametersOf, targetOf } from './exchange.ts';
 import type { FollowEvent, FollowOptions } from './follow.ts';
 import { isNumber, isString, shapeOf } from './guards.ts';
 import {
@@ -252,17 +252,12 @@ export class MetadManageClient {
    * its mapping.
    */
   async history(path = '/', given: HistoryOptions = {}): Promise<HistoryPage> {
-    const { tree, before, limit, partial, author, owners, ...options } = checkOptions(given, {
-      partial: FLAG,
-      owners: FLAG,
-    });
+    const { author, ...options } = checkOptions(given, { partial: FLAG, owners: FLAG });
     const parameters = {
-      tree,
-      before,
-      limit,
+      ...parametersOf(options, 'tree', 'before', 'limit'),
       author,
-      partial: partial ? 'true' : undefined,
-      owners: owners ? 'true' : undefined,
+      partial: options.partial ? 'true' : undefined,
+      owners: options.owners ? 'true' : undefined,
     };
     const { document } = await this.#calls.get('/v1/history', path, parameters, options);
     return expectDocument(document, isHistoryPage, 'a page of the history');

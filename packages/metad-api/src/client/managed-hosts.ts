@@ -3,7 +3,7 @@ import type { CallOptions } from './call.ts';
 import { check, checkOptions, FIELDS, FLAG } from './checks.ts';
 import type { HostCondition } from './delivery-vms.ts';
 import type { JsonInput } from './documents.ts';
-import { segmentOf, targetOf } from './exchange.ts';
+import { parametersOf, segmentOf, targetOf } from './exchange.ts';
 import { isRecord, isRecords, isString, isStrings, mapOf, optional, shapeOf } from './guards.ts';
 import type { HostMemberChanges, HostMembers } from './host-members.ts';
 import {
@@ -240,16 +240,10 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     super(calls, {
       name: 'hosts',
       isItem: isHost,
-      filtersOf: ({ prefix, search, network, profile, tenant, address, id, instanceId, conditions }) => ({
-        conditions: check('conditions', conditions, FLAG) ? 'true' : undefined,
-        profile,
-        tenant,
-        prefix,
-        search,
-        network,
-        address,
-        id,
-        instance_id: instanceId,
+      filtersOf: (options) => ({
+        conditions: check('conditions', options.conditions, FLAG) ? 'true' : undefined,
+        ...parametersOf(options, 'profile', 'tenant', 'prefix', 'search', 'network', 'address', 'id'),
+        instance_id: options.instanceId,
       }),
     });
   }

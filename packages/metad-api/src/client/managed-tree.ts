@@ -1,5 +1,5 @@
 import { toBase64 } from '#platform';
-import { type MetadataState } from './answer.ts';
+import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { check, checkOptions, checkWriteOptions, FLAG, FUNCTION, OBJECT, TEXTS, VERSION } from './checks.ts';
 import {
@@ -360,22 +360,14 @@ function refuseEmptyPath(path: string, action: string): void {
 }
 
 function leafRequestOf(given: LeavesOptions): { readonly query: Query; readonly options: CallOptions } {
-  const {
-    pageSize: limit = MAX_PAGE_LEAVES,
-    consistency,
-    includeHidden,
-    omitLeased,
-    ...options
-  } = checkOptions(given, { includeHidden: FLAG, omitLeased: FLAG });
-  return {
-    query: {
-      consistency,
-      limit,
-      hidden: includeHidden ? 'true' : undefined,
-      leased: omitLeased ? 'false' : undefined,
-    },
-    options,
+  const options = checkOptions(given, { includeHidden: FLAG, omitLeased: FLAG });
+  const query = {
+    consistency: options.consistency,
+    limit: options.pageSize ?? MAX_PAGE_LEAVES,
+    hidden: options.includeHidden ? 'true' : undefined,
+    leased: options.omitLeased ? 'false' : undefined,
   };
+  return { query, options };
 }
 
 function expectLeafPage(document: unknown, query: Query): LeafPage {
