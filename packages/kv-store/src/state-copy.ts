@@ -24,8 +24,8 @@ interface CopyParts {
 
 /**
  * A new state file with only the rows of the current state. It replays the log until it can replace the current file. A
- * node creates a copy after an erase (the command that removes old values, such as a leaked secret), because SQLite
- * leaves removed bytes inside live pages, even with `secure_delete`. The steps are:
+ * node creates a copy after an erase, because SQLite leaves removed bytes inside live pages, even with `secure_delete`.
+ * The steps are:
  *
  * 1. `Store.copyState` copies the rows like a snapshot. The copy then replays the log, while the node continues to use
  *    the old file.

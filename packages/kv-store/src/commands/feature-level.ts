@@ -26,9 +26,9 @@ export const KEPT_SESSIONS_LEVEL = 3;
 export const HOSTS_LEVEL = 3;
 
 /**
- * A host remembers the grants (mappings with their rules) of its released addresses, and a new address sees no more
- * than the released addresses did. An undo returns an address that its version took over. It also checks what a host
- * without an address would see at its next address.
+ * A host remembers the grants of its released addresses, and a new address sees no more than the released addresses
+ * did. An undo returns an address that its version took over. It also checks what a host without an address would see
+ * at its next address.
  */
 export const NEXT_GRANTS_LEVEL = 4;
 

@@ -1,7 +1,5 @@
-// The rules for host names, for the first grant of a host, and for the grant of a new address. A host is the record of
-// a VM, and its data are at `/nodes/NAME`. A grant is a mapping with its access rules: it decides what one address may
-// read. The state machine, the manage API, metadctl and the console all use this module, so it must also run in a
-// browser.
+// The rules for host names, for the first grant of a host, and for the grant of a new address. The state machine, the
+// manage API, metadctl and the console all use this module, so it must also run in a browser.
 
 import { canonicalPath, parentOf, segmentsOf } from './path.ts';
 import {

@@ -1,8 +1,8 @@
 import type { Setting } from './state-content.ts';
 
-// The issuer of identity tokens (JWTs that name a host), and the public keys with which the voters sign them. Both are
-// stored as settings. A change of settings creates a version, but can't be undone, so an undo never restores a key.
-// key-set.ts applies the commands.
+// The issuer of identity tokens, and the public keys with which the voters sign them. Both are stored as settings. A
+// change of settings creates a version, but can't be undone, so an undo never restores a key. key-set.ts applies the
+// commands.
 
 export const SIGNING_ALGORITHMS = ['RS256', 'ES256'] as const;
 export type SigningAlgorithm = (typeof SIGNING_ALGORITHMS)[number];

@@ -19,8 +19,8 @@ import { type IndexKind, indexName, mayHaveProfiles } from './registry-view.ts';
 import { noteLeftData } from './tenant-data.ts';
 
 /**
- * Changes hosts (the records of VMs) during one write, together with their indexes and bindings. A binding says which
- * host owns a client, which is an address in a network. Each new binding starts an address lease, whose id is `tenure`.
+ * Changes hosts during one write, together with their indexes and bindings. A binding says which host owns a client,
+ * which is an address in a network. Each new binding starts an address lease, whose id is `tenure`.
  *
  * A registered host is one that a host command has created or changed. Mappings also create hosts implicitly: a free
  * address of the default network whose key `node` points to `/nodes/NAME` belongs to the host NAME. Such a host follows

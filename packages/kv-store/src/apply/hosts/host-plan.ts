@@ -45,9 +45,8 @@ type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'mac
  * into ordinary commands on the mappings, rules and settings of each address. The plan is made in memory. So a
  * conflict, such as a taken address, refuses the whole write before a row changes.
  *
- * A host is the record of a VM. Each of its addresses has a grant: a mapping with its access rules. A host without an
- * address keeps a `parked` grant for its next address. From `NEXT_GRANTS_LEVEL` on, a host also remembers in `next` the
- * grants of its released addresses, so that a new address sees no more than they did.
+ * A host without an address keeps a `parked` grant for its next address. From `NEXT_GRANTS_LEVEL` on, a host also
+ * remembers in `next` the grants of its released addresses, so that a new address sees no more than they did.
  */
 export class HostPlan {
   readonly #hosts: HostEdits;
@@ -372,8 +371,8 @@ export class HostPlan {
   }
 
   /**
-   * Carries session modes (whether reads need a session token) that were set by address over to the host's new
-   * addresses. A mode that all its addresses share becomes the mode of the host. The empty mode means that none is set.
+   * Carries session modes that were set by address over to the host's new addresses. A mode that all its addresses
+   * share becomes the mode of the host. The empty mode means that none is set.
    */
   #moveModes(
     name: string,

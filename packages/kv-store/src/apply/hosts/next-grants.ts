@@ -1,9 +1,9 @@
 import { type HostGrants, isSameGrant, narrowest, nextGrant } from '../../commands/host-model.ts';
 import { type Grant, type HostRecord, type NetworkGrant, networkNameOf } from '../../commands/registry.ts';
 
-// Maintains `HostRecord.next`: the grants (mappings with their rules) of a host's released addresses. From
-// `NEXT_GRANTS_LEVEL` on, a new address gets the grant that it would get if the host still had those addresses. So
-// releasing an address and binding another one never lets the host read more.
+// Maintains `HostRecord.next`: the grants of a host's released addresses. From `NEXT_GRANTS_LEVEL` on, a new address
+// gets the grant that it would get if the host still had those addresses. So releasing an address and binding another
+// one never lets the host read more.
 
 /**
  * Returns `HostRecord.next` for a host that had the grants `before`, and now has these addresses and sorted networks. A

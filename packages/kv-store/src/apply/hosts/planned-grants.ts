@@ -8,10 +8,7 @@ interface PlannedGrant {
   rules: Grant['rules'];
 }
 
-/**
- * The grants (the mapping and the rules of each client address) that will result from the commands of a write. They are
- * computed before any row changes.
- */
+/** The grants that will result from the commands of a write. They are computed before any row changes. */
 export class PlannedGrants {
   readonly commands: ContentCommand[] = [];
   readonly #rows: ClientRows;

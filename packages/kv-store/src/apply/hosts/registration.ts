@@ -96,7 +96,7 @@ function isSelfContained({ creates, takesOver, mapping, rules }: PutHost): boole
   return mapping === undefined || (mapping.length <= MAX_KEYS && !mapsSeed(mapping));
 }
 
-/** The grant (mapping and rules) of each address of a new host, as it would be read from the rows. */
+/** The grant of each address of a new host, as it would be read from the rows. */
 export function firstGrantOf(host: PutHost): Grant {
   const { mapping, rules } = withParts(defaultGrant(host.name), host);
   return mapping.length <= 1 ? { mapping, rules } : sortedGrant({ mapping: [...new Map(mapping)], rules });

@@ -18,7 +18,7 @@ import type { Version } from '../../commands/version.ts';
  * The kinds of index rows in the table `registry`. They follow from the records, mappings and rules, and have no
  * history.
  *
- * - `address`: the Binding of a client (an address such as `10.0.0.5@red`), which names the host that owns it.
+ * - `address`: the Binding of a client, which names the host that owns it.
  * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`. `member` is not about
  *   the members of the cluster.
  * - `user`: the hosts by profile.
@@ -87,9 +87,9 @@ export function indexName(key: string, host: string): string {
 }
 
 /**
- * Reads the table `registry`: hosts (the records of VMs), address ranges and networks. Every lookup uses the primary
- * key. For ranges of names: `NAME\0` is the first name after NAME, U+10FFFF is the last character, and `0` follows `/`.
- * Must run inside a transaction.
+ * Reads the table `registry`: hosts, address ranges and networks. Every lookup uses the primary key. For ranges of
+ * names: `NAME\0` is the first name after NAME, U+10FFFF is the last character, and `0` follows `/`. Must run inside a
+ * transaction.
  */
 export class RegistryView {
   readonly #statements: ReturnType<typeof prepareStatements>;

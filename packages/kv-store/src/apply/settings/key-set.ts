@@ -11,7 +11,7 @@ import {
 import type { Setting } from '../../commands/state-content.ts';
 import { redatedKeys } from './key-dates.ts';
 
-/** The issuer of identity tokens (JWTs that name a host), and the public keys with which the voters sign them. */
+/** The issuer of identity tokens, and the public keys with which the voters sign them. */
 export interface KeySet {
   /** Null if identity tokens are disabled. There are no keys in that case. */
   readonly issuer: Issuer | null;

@@ -9,8 +9,8 @@ import { RegistryView } from '../hosts/registry-view.ts';
 
 /**
  * Finds hosts to which an undo would expose data, in ways that the rows of mappings and rules don't show. Since the
- * undone version, a host (the record of a VM) may have been added, or removed and added again, which gives it a new id.
- * It may also have received a new tenant, a new network, or another grant (mapping and rules) for its next address.
+ * undone version, a host may have been added, or removed and added again, which gives it a new id. It may also have
+ * received a new tenant, a new network, or another grant for its next address.
  */
 export class HostExposure {
   readonly #rows: ClientRows;

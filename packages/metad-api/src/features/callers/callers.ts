@@ -40,8 +40,8 @@ interface CallerParts {
 
 /**
  * Identifies the client of each request to the metadata port. It knows the listeners of networks, the trusted proxies,
- * gateways and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting client name.
- * A network is a named address space: the same address in two networks is two clients.
+ * gateways and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting
+ * client name.
  *
  * A request whose headers specify a network or an instance is never served as another client. Nothing falls back from one
  * network to another.

@@ -100,7 +100,7 @@ interface ExplainRequest {
   readonly refusals: readonly Refusal[];
 }
 
-/** Routes that show operators what a client (an address in a network) sees on the metadata port. */
+/** Routes that show operators what a client sees on the metadata port. */
 export function clientRoutes(app: PortApp, parts: SessionRouteParts): void {
   explainRoute(app, parts);
   previewRoute(app, '/v1/preview', 'previewRoot', parts);
@@ -177,7 +177,7 @@ function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
   return client;
 }
 
-/** The client's entitlement (its compiled mapping and rules) at the version of the view. */
+/** The client's entitlement at the version of the view. */
 function clientEntitlement(
   client: string,
   view: StateView,

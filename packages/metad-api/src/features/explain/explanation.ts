@@ -7,8 +7,8 @@ import { Layers } from '../../core/view/layers.ts';
 import type { LeafReader } from '../../core/view/leaf-reader.ts';
 import { belowSelf, FAVICON, type MappedKey, relativeTo, SELF } from '../../core/view/mapping.ts';
 
-// The core of `/v1/explain`. A client's entitlement is its compiled mapping and rules. A key of the mapping leads from
-// `/self/KEY` to one or more paths of the data, its targets. Several targets are merged as layers, and later ones win.
+// The core of `/v1/explain`. A key of the mapping leads from `/self/KEY` to one or more paths of the data, its targets.
+// Several targets are merged as layers, and later ones win.
 
 /** Explains the content that a client sees at a path of the metadata API. */
 export interface Explanation {

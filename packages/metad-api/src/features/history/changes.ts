@@ -152,8 +152,7 @@ export const CHANGE = z
 
 /**
  * Collects the changes of a version or a diff for a response. Released clients refuse a whole response for one unknown
- * kind, or for a mapping target that is not a string. So records and layers (the paths of a target that is a list) have
- * JSON fields of their own.
+ * kind, or for a mapping target that is not a string. So records and layers have JSON fields of their own.
  */
 export class ChangeList {
   readonly #treeAndRuleChanges: Document[] = [];

@@ -36,9 +36,8 @@ export function* readPastTree(
 }
 
 /**
- * Returns the past values at or below a path: the visible ones, and the hidden ones that may have been visible then. A
- * value is hidden while there are leaves below it, as `/a` is while `/a/b` exists. `present` are all current leaves,
- * and `past` contains every change since the requested version.
+ * Returns the past values at or below a path: the visible ones, and the hidden ones that may have been visible then.
+ * `present` are all current leaves, and `past` contains every change since the requested version.
  */
 function* pastValues(
   view: StateView,

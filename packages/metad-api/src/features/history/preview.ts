@@ -21,8 +21,7 @@ import { findReachIfAsked } from '../delivery/reach/reach.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from './changes.ts';
 import { mayReadChange } from './history-scope.ts';
 
-// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them. The
-// reach of a write is the hosts, addresses and ranges that would see its changes.
+// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them.
 
 const PREVIEW_QUERY = queryOf(
   z.object({
@@ -110,7 +109,7 @@ export async function preview(
   { command, plan, request, review, mayReadRules }: CheckedWrite,
   parts: DeliveryParts,
 ): Promise<Result> {
-  // A brief preview may leave out changes. Finding the reach of a write (who would see it) needs them all.
+  // A brief preview may leave out changes. Finding the reach of a write needs them all.
   const isBrief = request.search?.get('brief') === 'true' && request.search.get('reach') !== 'true';
   const outcome = (await parts.replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
   if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);

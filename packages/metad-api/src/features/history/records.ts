@@ -12,8 +12,8 @@ import { grantDocument, nextDocument } from '../../core/render/grant-document.ts
 import { identityDocument } from '../identity/host-identity.ts';
 
 /**
- * Converts the stored text of a record (a host, boot file, session mode, range, network or profile) to its document in the
- * history. A boot file may be large or binary, so its document has only a size and a hash.
+ * Converts the stored text of a record to its document in the history. A boot file may be large or binary, so its
+ * document has only a size and a hash.
  */
 export function recordDocument(kind: RecordKind, text: string): Document {
   switch (kind) {

@@ -3,8 +3,7 @@ import { FORBID, nextGrant } from '@metad/kv-store/internal/host-model';
 import { allowedPaths, hostsShown } from './host-visibility.ts';
 import type { Reader } from './wide-readers.ts';
 
-// Finds the hosts whose data (`/nodes/NAME`) a write makes newly readable, for the isolation warnings. A reader is an
-// address or a range, and its grant is its mapping with its rules.
+// Finds the hosts whose data (`/nodes/NAME`) a write makes newly readable, for the isolation warnings.
 
 /** A reader with its grant before and after a write. `before` is null for a new reader. */
 interface GrantChange extends Reader {

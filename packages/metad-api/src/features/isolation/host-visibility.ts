@@ -4,7 +4,7 @@ import { segmentsOf } from '@metad/kv-store/internal/path';
 import { Access } from '../../core/view/access.ts';
 
 // The basis of the isolation warnings: which hosts' data (`/nodes/NAME`) a grant shows, and which machines are foreign
-// to a host. A grant is a mapping together with its rules. A machine is whatever reads through an address or a range.
+// to a host. A machine is whatever reads through an address or a range.
 
 /** A path segment that no real path has. It stands for a wildcard, and for all names that no rule mentions. */
 export const ANY = '\0';

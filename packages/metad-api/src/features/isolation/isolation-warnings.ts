@@ -47,7 +47,7 @@ interface CheckContext {
  * restriction. A warning never refuses a write. `features/write-review/write-review.ts` adds them to the response.
  *
  * A reader is an address or a range. It is foreign to a host if it is outside the host's networks, or does not have the
- * tenant that the host has. Its grant is its mapping with its rules.
+ * tenant that the host has.
  *
  * The checks look at the rows that the version has changed, not at its commands. So every route, an undo and a preview
  * get the same warnings. They run after the write, because a check before it would miss a concurrent write.

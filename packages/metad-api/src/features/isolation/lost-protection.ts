@@ -24,8 +24,7 @@ import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
 import { findLostRestriction } from './restrictions.ts';
 import type { StateAfterWrite } from './state-after-write.ts';
 
-// The isolation warnings about restrictions that a write drops. A grant is a mapping with its rules. A range is a
-// prefix whose grant applies to the addresses in it that have no grant of their own.
+// The isolation warnings about restrictions that a write drops.
 
 /** Warns of each restriction that a change drops: a forbidding rule, a required session token, or a maximum lag. */
 export function* lostProtection(

@@ -7,9 +7,9 @@ import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
 const MAX_PAIRS = 2000;
 
 /**
- * Compares two grants (mappings with their rules). Returns a path that the rules of `before` have hidden, and at which
- * `after` shows something; null if there is none. A new rule that makes an exception to a forbidding rule does not
- * count, because the restriction is still there. `profilePaths` are readable without a rule.
+ * Compares two grants. Returns a path that the rules of `before` have hidden, and at which `after` shows something;
+ * null if there is none. A new rule that makes an exception to a forbidding rule does not count, because the
+ * restriction is still there. `profilePaths` are readable without a rule.
  */
 export function findLostRestriction(
   before: Grant,

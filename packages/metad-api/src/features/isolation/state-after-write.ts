@@ -18,8 +18,8 @@ import { grantOf } from './wide-readers.ts';
 const MAX_SAMPLED_HOSTS = 100;
 
 /**
- * Answers questions about hosts and grants (mappings with their rules) as they are after a write, by laying its changes
- * over a view of the state. So the view may be from before the write, as it is for a preview.
+ * Answers questions about hosts and grants as they are after a write, by laying its changes over a view of the state.
+ * So the view may be from before the write, as it is for a preview.
  *
  * An implicit host is one that nobody has registered. It exists because an address maps the key `node` to
  * `/nodes/NAME`.

@@ -62,7 +62,7 @@ export class WideReaders {
 
   /**
    * Yields the readers of a host's data that are foreign to it. Some may be outdated, so the caller checks their
-   * grants (mappings and rules).
+   * grants.
    */
   *foreignTo(host: string, owner: Owner): Generator<Reader> {
     for (const target of [host, ANY]) {

@@ -53,7 +53,7 @@ const PAGE_QUERY = z.object({
   hold: SWITCH.describe('Has no effect'),
 });
 
-/** `/v1/networks`: the settings of networks (named address spaces). A network needs no settings to have addresses. */
+/** `/v1/networks`: the settings of networks. A network needs no settings to have addresses. */
 export function networkRoutes(app: PortApp, parts: SessionRouteParts): void {
   listRoute(app, parts);
   showRoute(app, parts);

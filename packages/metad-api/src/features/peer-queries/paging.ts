@@ -25,9 +25,7 @@ export type PageResult = { readonly next: number | null } | QueryFailure;
 
 /** What `queryPages` requests, and what becomes of the pages. */
 export interface PagedQuery {
-  /**
-   * An invited learner (a read replica that joined by an invitation) is not trusted, and may send pages without end.
-   */
+  /** An invited learner is not trusted, and may send pages without end. */
   readonly maxPages: number;
   /** The clock for `askedAt`. */
   now(): number;

@@ -42,8 +42,8 @@ import { inTurns } from '../../core/scheduler.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 
 /**
- * The maximum length of a range's grant (its mapping and rules) as JSON. The grant is stored as one record, and is
- * parsed in one step. A page ends when it reaches this length, too.
+ * The maximum length of a range's grant as JSON. The grant is stored as one record, and is parsed in one step. A page
+ * ends when it reaches this length, too.
  */
 const MAX_CHARACTERS = 256 * 1024;
 const MAX_ITEMS = 1000;

@@ -71,7 +71,7 @@ interface GatewaysParts {
   readonly maxRecords: number;
 }
 
-/** The gateways in the state of this node. A gateway runs on a hypervisor, and identifies each guest by its NIC. */
+/** The gateways in the state of this node. */
 export class Gateways {
   /** The host of each NIC. */
   readonly holders: RecordCache<Holder | null>;

@@ -62,7 +62,7 @@ export function readPasswordReport(body: string): Checked<SentReport> {
 
 /**
  * Whether a valid report of a guest can give this stored value. A voter uses it to check a report that an invited
- * learner (an untrusted read replica) forwards.
+ * learner forwards.
  */
 export function isStoredReport(part: ReportPart, value: string): boolean {
   if (part === 'password' && value.length > MAX_PASSWORD_BYTES) return false;

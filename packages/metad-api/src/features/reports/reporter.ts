@@ -2,8 +2,8 @@ import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { readNetwork } from '../networks/networks.ts';
 
 /**
- * A host (the record of a VM) whose guest may post reports, its SSH host keys or its password, because it has an
- * address in a network with `reports`.
+ * A host whose guest may post reports, its SSH host keys or its password, because it has an address in a network with
+ * `reports`.
  */
 export interface Reporter {
   readonly host: string;

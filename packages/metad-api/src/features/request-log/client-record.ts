@@ -111,7 +111,7 @@ export class PathEntry implements TokenAndProxy {
   notEnrolled: EnrollmentRefusal | null = null;
   /**
    * The `ClientRecord.revision` at which the reason for a 404 was found; 0 for any other reason. The reason depends
-   * only on the client's entitlement (its mapping, rules and boot files), so it is computed once for each revision.
+   * only on the client's entitlement, so it is computed once for each revision.
    */
   reasonRevision = 0;
   /** The result of `findDenial`, with the `ClientRecord.revision` and the form of request for which it is valid. */

@@ -3,7 +3,7 @@ import { type HostRecord, KEPT_LIMITS, type StateView } from '@metad/kv-store/in
 import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
 import type { ClientRecord } from './client-record.ts';
 
-/** The reads that a machine made from an address that it has lost. A machine is a host, or an address without one. */
+/** The reads that a machine made from an address that it has lost. */
 interface FormerRecord {
   /** See `machineOf`. */
   readonly machine: string;

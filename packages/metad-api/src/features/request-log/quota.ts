@@ -6,7 +6,7 @@ export interface RequestLimits {
   /**
    * Maximum number of addresses in each category:
    * - `registered`: the address has a host, a mapping or rules of its own.
-   * - `range`: it has none of these, but is served by a range (a prefix whose addresses share a mapping and rules).
+   * - `range`: it has none of these, but is served by a range.
    * - `nobody`: an *unknown client*. It is neither registered nor in a range, or its request identifies no client.
    */
   readonly maxClients: Readonly<Record<ClientCategory['type'], number>>;

@@ -243,10 +243,7 @@ export class Recorder implements RequestRecorder {
     return entry;
   }
 
-  /**
-   * Returns the reason for an error. The reason for a 404 is reused until the client's entitlement (its mapping, rules and
-   * boot files) changes.
-   */
+  /** Returns the reason for an error. The reason for a 404 is reused until the client's entitlement changes. */
   #explain(tracked: TrackedRequest, error: ErrorResponse): string {
     const { answer, isWithdrawn, record, entry } = error;
     const dependsOnlyOnEntitlement =

@@ -92,8 +92,8 @@ function needsOfMembers(host: string, isWritten: (member: string) => boolean): N
 }
 
 /**
- * Leaves out each session mode (whether a host needs session tokens) that the host already has. Setting a mode needs
- * `admin`, so without this, senders without that scope could not write back a host that they have read.
+ * Leaves out each session mode that the host already has. Setting a mode needs `admin`, so without this, senders
+ * without that scope could not write back a host that they have read.
  */
 export function withoutPresentModes(
   view: StateView,

@@ -18,10 +18,7 @@ import type { WritePlan } from './write-plan.ts';
 // Checks the scopes of a credential for reads and writes whose paths cannot be listed in the route's declaration. In
 // function names, a "lack" is a `Problem` that reports a missing scope.
 
-/**
- * A grant (a client's mapping with its rules) can open any part of the data to the client. So reading or changing
- * grants needs a scope for all paths.
- */
+/** A grant can open any part of the data to the client. So reading or changing grants needs a scope for all paths. */
 const READ_GRANTS: Need = { scopes: ['read', 'rules'], path: ROOT };
 const CHANGE_GRANTS: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };

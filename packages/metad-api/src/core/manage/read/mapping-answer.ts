@@ -11,9 +11,8 @@ import { YamlWriter } from '../../render/yaml-writer.ts';
 import type { Steps } from '../../steps.ts';
 
 /**
- * Renders a read of mappings in which a target is a list of layers (paths whose data are merged). Such a target is
- * stored as JSON text, and becomes a real list in JSON and YAML. Reads without layers, and all reads in the text
- * format, are returned unchanged.
+ * Renders a read of mappings in which a target is a list of layers. Such a target is stored as JSON text, and becomes a
+ * real list in JSON and YAML. Reads without layers, and all reads in the text format, are returned unchanged.
  */
 export function* showLayers(reading: TreeReadOutcome, form: Form, version: Version): Steps<TreeReadOutcome> {
   if (form.format === 'text' || (reading.type !== 'leaf' && reading.type !== 'tree')) return reading;

@@ -2,8 +2,8 @@ import type { HostFacts } from '../../../core/view/boot-views.ts';
 import { textOf, valueAt, type YamlMap } from '../files/value.ts';
 
 /**
- * The input of the views. Each view generates the files of one cloud-init data source: EC2, OpenStack or NoCloud. A seed is
- * the boot files of a host (the record of a VM), or the branch of the data that a client maps as `cloud-init`.
+ * The input of the views. Each view generates the files of one cloud-init data source: EC2, OpenStack or NoCloud. A
+ * seed is the boot files of a host, or the branch of the data that a client maps as `cloud-init`.
  *
  * Only the user's bytes are stored. The views are generated when they are read, so a better translation needs no migration.
  */

@@ -2,8 +2,7 @@ import { claimedVersion } from '../../../client/claim.ts';
 import type { Claims, FirstFailure } from '../../request-log/client-record.ts';
 import type { SeenRequest } from './cluster-requests.ts';
 
-// A *claim* is a guest's statement that it has applied a response, or has failed to. Each node knows only the claims that
-// it got. This file combines them for one guest, by path.
+// Each node knows only the claims that it got. This file combines them for one guest, by path.
 
 /** A guest's requests for its paths come back within this time of each other: after a change, and after a fail-over. */
 export const PAUSE_MS = 5000;

@@ -12,7 +12,7 @@ import {
 } from '../../peer-queries/paging.ts';
 import { type GuestRow, readGuestPage } from './guest-page.ts';
 
-/** These bound what an invited learner (an untrusted read replica) can make this node do and hold. */
+/** These bound what an invited learner can make this node do and hold. */
 const MAX_PAGES = 250;
 const MAX_GUESTS = 500_000;
 

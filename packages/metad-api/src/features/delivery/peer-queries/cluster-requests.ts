@@ -88,8 +88,8 @@ export interface QueriedNode {
 }
 
 /**
- * Bounds what an invited learner (an untrusted read replica) can make this node hold: about 100 MiB of text. A log with
- * ordinary paths has fewer pages.
+ * Bounds what an invited learner can make this node hold: about 100 MiB of text. A log with ordinary paths has fewer
+ * pages.
  */
 const MAX_PAGES = 400;
 

@@ -12,7 +12,7 @@ import type { RequestLog } from '../../request-log/request-log.ts';
 
 /**
  * The maximum number of guests in a page. Even with the longest names, a page is smaller than the 256 KiB that a node
- * accepts from an invited learner (an untrusted read replica).
+ * accepts from an invited learner.
  */
 const PAGE_GUESTS = 1500;
 /**

@@ -39,7 +39,7 @@ import type { RequestLog } from '../../request-log/request-log.ts';
 
 /**
  * A page ends before the record that would exceed this size. A single record always fits. The size is half of what a
- * node accepts from an invited learner (an untrusted read replica), so the pages of such learners get through too.
+ * node accepts from an invited learner, so the pages of such learners get through too.
  */
 const MAX_ANSWER_BYTES = 128 * 1024;
 

@@ -21,8 +21,8 @@ import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
 
 /**
- * The grant (mapping and rules) that applies to a client. If the client gets it from a range, `range` specifies that range.
- * `profiles` are those of its host.
+ * The grant that applies to a client. If the client gets it from a range, `range` specifies that range. `profiles` are
+ * those of its host.
  */
 export interface GrantSource extends Pick<HostRecord, 'profiles'> {
   readonly grant: Grant;

@@ -10,7 +10,7 @@ import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter, GrantSource } from './access-state.ts';
 import { grantsDiffer } from './reached-clients.ts';
 
-/** The maximum number of changed grants (mappings with their rules) that are compared. */
+/** The maximum number of changed grants that are compared. */
 const MAX_COMPARED = 20;
 const MAX_LISTED_PATHS = 50;
 /** The search for the gains of one grant ends after this many values, and so does that for its losses. */

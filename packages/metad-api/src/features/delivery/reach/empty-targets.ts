@@ -55,8 +55,8 @@ function newTargets(change: AccessChange): string[] {
 }
 
 /**
- * Returns the grants (mappings with their rules) that a change replaces, and those that it sets. A host without an
- * address has one grant, `parked`, for its next address.
+ * Returns the grants that a change replaces, and those that it sets. A host without an address has one grant, `parked`,
+ * for its next address.
  */
 function grantsOf(change: AccessChange): [before: Grant[], after: Grant[]] {
   const ofHost = (host: HostAccess | null): Grant[] =>

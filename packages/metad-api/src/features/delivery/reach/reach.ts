@@ -15,12 +15,12 @@ import { RefusedGuests } from './refused-guests.ts';
 import { findShownChanges } from './shown-changes.ts';
 
 // The reach of a write is whom it would affect: the hosts, addresses and ranges that would see other data or get other
-// access, and the guests that it would lock out. A preview (a dry run) with `reach=true` reports it. It takes a scan
-// and perhaps peer queries, so no real write computes it or waits for it.
+// access, and the guests that it would lock out. A preview with `reach=true` reports it. It takes a scan and perhaps
+// peer queries, so no real write computes it or waits for it.
 //
 // `AccessState` models access before and after the write. `ReachedClients` collects the affected clients,
 // `RefusedGuests` checks their latest requests under both states, and `findEffects` lists the values that they gain and
-// lose. A grant is a mapping together with its rules. `reach.model.test.ts` compares the results with real reads.
+// lose. `reach.model.test.ts` compares the results with real reads.
 
 /** What a previewed write would mean for guests. All fields but `warnings` become fields of the preview's response. */
 export interface ReachReport extends Effects {

@@ -194,7 +194,7 @@ export class ReachedClients {
   }
 }
 
-/** Whether two grants (mappings with their rules) differ. A missing grant equals only another missing one. */
+/** Whether two grants differ. A missing grant equals only another missing one. */
 export function grantsDiffer(one: Grant | null | undefined, other: Grant | null | undefined): boolean {
   return one == null || other == null ? (one ?? null) !== (other ?? null) : !isSameGrant(one, other);
 }

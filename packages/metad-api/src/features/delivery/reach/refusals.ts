@@ -57,10 +57,7 @@ function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest: Guest
   return !next.neutron || !hasSameInstance || after.hostOf(client) !== host;
 }
 
-/**
- * Whether a client may lose access to something when its grant (its mapping with its rules) changes from `before` to
- * `after`.
- */
+/** Whether a client may lose access to something when its grant changes from `before` to `after`. */
 function isNarrowed(before: GrantSource | null, after: GrantSource | null): boolean {
   if (before === null) return false;
   // A client that falls back to a range loses something in any case: a range serves no cloud-init documents from the

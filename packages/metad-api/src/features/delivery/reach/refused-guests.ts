@@ -103,7 +103,7 @@ export class RefusedGuests {
   *#checkRanges(ranges: ReadonlySet<string>): Work<void> {
     const { before, after } = this.#states;
     for (const [client, known] of yield* awaited(this.#clusterRequests.ofUnregistered())) {
-      // The client's address may come from an invited learner (an untrusted read replica), so it can be any text.
+      // The client's address may come from an invited learner, so it can be any text.
       const isValidName = canonicalClient(client) === client;
       if (
         isValidName &&

@@ -191,8 +191,8 @@ function itemsOf({ mapping, rules }: Grant): GrantItems {
 }
 
 /**
- * Returns the grants (mappings with their rules) that a host keeps for its next addresses: `parked` while it has no
- * address at all, and `next` for each network in which it has released one.
+ * Returns the grants that a host keeps for its next addresses: `parked` while it has no address at all, and `next` for
+ * each network in which it has released one.
  */
 function grantsOfNextAddresses(host: HostRecord | null | undefined): Grant[] {
   const next = host?.next?.map(([, grant]) => grant) ?? [];
@@ -208,8 +208,8 @@ export function overlaps(one: string, other: string): boolean {
 export type BesidesGrant = Pick<Entitlement, 'range' | 'boot'> & Pick<HostRecord, 'profiles'>;
 
 /**
- * Compiles an entitlement from a grant (a mapping with its rules), such as that of a range, or the one that a client had
- * earlier. All such entitlements have the id -1, so the id does not tell them apart.
+ * Compiles an entitlement from a grant, such as that of a range, or the one that a client had earlier. All such
+ * entitlements have the id -1, so the id does not tell them apart.
  */
 export function entitlementOfGrant(
   grant: Grant | null,

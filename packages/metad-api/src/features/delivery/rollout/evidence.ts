@@ -25,8 +25,8 @@ export interface EvidenceOptions {
 const PAGE_VERSIONS = 64;
 
 /**
- * Finds the reads of a machine (a host, or an address without one) in the request logs of all members, and tells why
- * some may be missing. Such a *gap* has one of these causes:
+ * Finds the reads of a machine in the request logs of all members, and tells why some may be missing. Such a *gap* has
+ * one of these causes:
  * - A member has not responded, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
  * - The guest's gateway is down, so the guest seems to be inactive.
  * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).

@@ -1,6 +1,6 @@
 import { type Binding, type HostRecord, networkNameOf } from '@metad/kv-store/internal';
 
-/** The unit that a rollout classifies: a host (the record of a VM), or an address that belongs to no host. */
+/** The unit that a rollout classifies: a host, or an address that belongs to no host. */
 export interface Machine {
   /** The name of the host. This and `host` are null for an address without a host. */
   readonly name: string | null;

@@ -188,9 +188,9 @@ export class Rollout {
   }
 
   /**
-   * Classifies the guests of the ranges (prefixes whose free addresses share a mapping and rules) that the version
-   * concerns. The addresses in a range are known only by their requests. So if requests may be missing, the range
-   * itself is listed as unknown. `checked` has the machines that are already classified.
+   * Classifies the guests of the ranges that the version concerns. The addresses in a range are known only by their
+   * requests. So if requests may be missing, the range itself is listed as unknown. `checked` has the machines that are
+   * already classified.
    */
   *#classifyRanges(candidates: Candidates | null, checked: ReadonlyMap<string, Subject>): Work<void> {
     const { view, meter } = this.#scan;

@@ -16,7 +16,7 @@ type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
 /** The fields of a listed host whose state no request has decided. */
 const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
 
-/** The result of a rollout. It counts all machines (hosts, and addresses without one), and lists some. */
+/** The result of a rollout. It counts all machines, and lists some. */
 export class Tally {
   /** The number of machines in each state, including those that `hosts` does not list. */
   readonly counts: Record<AppliedState, number> = {

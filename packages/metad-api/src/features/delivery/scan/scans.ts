@@ -26,8 +26,8 @@ export function* awaited<T>(promise: Promise<T>): Work<T> {
 }
 
 /**
- * The size of a scan's cache of entitlements. An entitlement is a client's compiled mapping and rules, with its boot files. This
- * size is enough for hosts with equal mappings and rules to share one entitlement.
+ * The size of a scan's cache of entitlements. This size is enough for hosts with equal mappings and rules to share one
+ * entitlement.
  */
 const MAX_ENTITLEMENTS = 256;
 /** The work of loading an entitlement, in the unit of `StepMeter`. */

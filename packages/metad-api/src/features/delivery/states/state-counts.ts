@@ -88,7 +88,7 @@ function* countWithoutHost(
     // A host may have got the address while the hosts were counted.
     if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
     const [network, status] = [networkNameOf(address), states.statusOf([address])];
-    // The address may come from an invited learner (an untrusted read replica), so check the name of its network.
+    // The address may come from an invited learner, so check the name of its network.
     if (NETWORK_NAME.test(network) && (status.state !== 'silent' || status.failure !== null))
       tallyOf(networks, network)?.add(status);
   }

@@ -11,7 +11,7 @@ import type { GatewayReport } from '../status/gateway-report.ts';
 import { describeMoves, lostInRestore } from '../status/segment-moves.ts';
 import type { AssignmentDraft } from './assignment-draft.ts';
 
-// Warns of changes that move a segment (a bridge or VLAN) to another tenant, or that leave running VMs without metadata.
+// Warns of changes that move a segment to another tenant, or that leave running VMs without metadata.
 
 const UNSERVED = 'this change leaves running VMs without metadata:';
 

@@ -71,10 +71,10 @@ interface RemoteReport {
 }
 
 /**
- * Queries the other members of the cluster for the gateways (the metadata proxies on hypervisors) that they have seen, and
- * merges the responses into `GatewayContacts`. A gateway may use only some nodes. Members also pass on what they were told, so
- * one broken link hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent
- * only to a node that does not have it.
+ * Queries the other members of the cluster for the gateways that they have seen, and merges the responses into
+ * `GatewayContacts`. A gateway may use only some nodes. Members also pass on what they were told, so one broken link
+ * hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent only to a node
+ * that does not have it.
  *
  * An invited learner is a non-voting node that is trusted less than the others. Its information is *untrusted*, even
  * after a trusted member has passed it on. Such information is used only for a gateway that contacts no trusted node.

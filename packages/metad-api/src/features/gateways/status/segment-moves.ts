@@ -5,8 +5,8 @@ import { segmentId } from '../../records/assignments.ts';
 import type { GatewayReport } from './gateway-report.ts';
 
 /**
- * Describes each segment (a bridge or VLAN) that has one tenant in `before` and another in `after`. A network without a known
- * tenant may belong to anyone, as when a restore has lost its settings.
+ * Describes each segment that has one tenant in `before` and another in `after`. A network without a known tenant may
+ * belong to anyone, as when a restore has lost its settings.
  */
 export function describeMoves(
   view: StateView,

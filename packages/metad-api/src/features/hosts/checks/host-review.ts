@@ -36,8 +36,7 @@ export function isReviewed({ type }: { readonly type: string }): boolean {
 
 /**
  * Checks the writes of hosts against the state, before they are proposed. Refuses some mistakes, and warns of others.
- * If a host gets a session mode (whether its guest needs session tokens), adds the commands for the key that signs
- * those tokens.
+ * If a host gets a session mode, adds the commands for the key that signs session tokens.
  *
  * The view may be a little old, so nothing that protects data depends on these checks.
  */

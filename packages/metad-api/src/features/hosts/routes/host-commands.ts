@@ -36,9 +36,7 @@ import { PROFILE } from '../../networks/networks.ts';
 import { PROOF, UUID } from '../../records/gateway-protocol.ts';
 import { describedMembers, MEMBER_SCHEMAS } from '../../records/member-schemas.ts';
 
-// Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too. A host is the
-// record of a virtual or physical machine: its addresses, their mapping and rules, and its boot files for cloud-init.
-// Its data are at `/nodes/NAME`.
+// Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too.
 
 /** A field that zod lets pass, because `putHost` checks it in steps. */
 const JSON_PART = z.custom<JsonValue>().optional();
@@ -233,7 +231,7 @@ export function* putHost(
   return data.type === 'ok' ? ok([...commands, ...data.value]) : data;
 }
 
-/** Converts the field `next`: the grant (mapping and rules) of the host's next address in each network. */
+/** Converts the field `next`: the grant of the host's next address in each network. */
 function* readNext(
   name: string,
   grants: NonNullable<z.output<typeof HOST_BODY>['next']>,

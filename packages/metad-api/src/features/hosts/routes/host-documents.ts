@@ -32,10 +32,9 @@ import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
 import { describedMembers } from '../../records/member-schemas.ts';
 
-// Builds the documents of hosts, and of addresses without a host, for responses. Each address has a grant: a mapping
-// with its rules. A host's document shows the grant of its first address, and under `differs` the grants that are not
-// equal to it. A host without addresses shows its parked grant, which it keeps for its next address.
-// MAC addresses are listed separately, in `macs` and `macsDiffer`.
+// Builds the documents of hosts, and of addresses without a host, for responses. A host's document shows the grant of
+// its first address, and under `differs` the grants that are not equal to it. A host without addresses shows its parked
+// grant, which it keeps for its next address. MAC addresses are listed separately, in `macs` and `macsDiffer`.
 
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 

@@ -62,10 +62,10 @@ interface TokenParts {
 }
 
 /**
- * Serves `POST /identity/token`, with which a guest gets a JWT that identifies its host (the record of the VM). It notes
- * the address lease (`Binding.tenure`) when the request arrives, passes a read barrier, and identifies the caller again. A
- * different lease means that the address has changed hands meanwhile. Then the node's `TokenSigner` signs the token: this
- * package has no private key.
+ * Serves `POST /identity/token`, with which a guest gets a JWT that identifies its host. It notes the address lease
+ * (`Binding.tenure`) when the request arrives, passes a read barrier, and identifies the caller again. A different
+ * lease means that the address has changed hands meanwhile. Then the node's `TokenSigner` signs the token: this package
+ * has no private key.
  */
 export class IdentityTokens {
   readonly #parts: TokenParts;

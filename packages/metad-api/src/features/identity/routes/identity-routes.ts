@@ -130,8 +130,8 @@ const OFF: Problem = {
 };
 
 /**
- * `/v1/identity`: the settings and signing keys of the issuer, which is the cluster in its role of signing identity tokens
- * (JWTs that identify a host). Also adds the documents with which others verify those tokens.
+ * `/v1/identity`: the settings and signing keys of the issuer, which is the cluster in its role of signing identity
+ * tokens. Also adds the documents with which others verify those tokens.
  */
 export function identityRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, feed, replica } = parts;
