@@ -5,7 +5,6 @@
  * @module
  */
 
-export { ERASED } from './apply/history/history-changes.ts';
 export { KEPT_LIMITS } from './apply/history/kept-values.ts';
 export { MIN_SKIP, SkippedVersions } from './apply/history/skipped-versions.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
@@ -23,7 +22,6 @@ export {
   INDEX_KINDS,
   lowerAscii,
   mapsSeed,
-  mayHaveProfiles,
   type RecordPage,
   type RegistryView,
 } from './apply/hosts/registry-view.ts';
@@ -63,7 +61,6 @@ export {
   KEPT_SESSIONS_LEVEL,
   LAST_FEATURE_LEVEL,
   LEASES_LEVEL,
-  MACS_LEVEL,
   MAX_FEATURE_LEVEL,
   MERGE_LEVEL,
   MIN_FEATURE_LEVEL,

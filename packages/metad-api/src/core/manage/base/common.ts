@@ -5,7 +5,6 @@ import { z } from 'zod';
 import type { Page } from '../../../client/managed-records.ts';
 import type { ProblemBody } from '../../../client/problem-details.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
-import { canonicalAddress } from '../../http/ip-address.ts';
 import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
 import { type Checked, type Problem, unavailable } from '../../http/problem.ts';
 import type { CachedReader } from '../../read/cached-reader.ts';
@@ -112,12 +111,6 @@ export function cursorOf(name: string): string {
 export function nameIn(cursor: string): string {
   return Buffer.from(cursor, 'base64url').toString();
 }
-
-/** An IP address in any spelling. */
-export const ADDRESS = z
-  .string('expected an IP address')
-  .refine((text) => canonicalAddress(text.trim()) !== null, 'expected an IP address')
-  .describe('An IPv4 or IPv6 address');
 
 /** Declares a response that is sent as JSON, as YAML, or as text with one line per leaf. */
 export function contentOf(document: z.ZodType): Content {
