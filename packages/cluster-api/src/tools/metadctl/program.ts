@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
 import { certCommand } from './access/cert.ts';
@@ -21,7 +21,7 @@ import { debugCommand } from './debug/debug.ts';
 import { readersCommand } from './delivery/readers.ts';
 import { requestsCommand } from './delivery/requests.ts';
 import { rolloutCommand } from './delivery/rollout.ts';
-import type { ProgramOptions } from './framework/manage-command.ts';
+import { Program, type ProgramOptions } from './framework/manage-command.ts';
 import { withHyphens } from './framework/option-spelling.ts';
 import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
@@ -46,10 +46,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   'Cluster:': {
     status: statusCommand,
     'transfer-leader': transferLeaderCommand,
-    member: (options) => updatingKeys(memberCommand(options), options),
+    member: (options) => updatingKeys(memberCommand(), options),
     invitation: invitationCommand,
     cluster: clusterCommand,
-    check: (options) => warningOfRestore(checkCommand(options)),
+    check: () => warningOfRestore(checkCommand()),
     debug: debugCommand,
   },
   'Backups:': BACKUP_COMMANDS,
@@ -69,7 +69,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
  * saves time.
  */
 export function buildProgram(options: ProgramOptions, wanted = ''): Command {
-  const program = new Command('metadctl')
+  const program = new Program(options)
     .description('Manage a metad cluster.')
     .version(`metadctl ${PACKAGE_VERSION}`, '-V, --version', 'Show the version')
     .helpOption('-h, --help', 'Show this help')

@@ -1,7 +1,7 @@
 import type { CredentialScopes, ManagedCredential } from '@metad/metad-api/client';
 import { Command, InvalidArgumentError } from 'commander';
 import { shortTime } from '../../shared/text.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
 interface CreateFlags {
@@ -11,7 +11,7 @@ interface CreateFlags {
 }
 
 /** `token`: the credentials of programs and people for the manage and the cluster port. */
-export function tokenCommand(options: ProgramOptions): Command {
+export function tokenCommand(): Command {
   const create = manageCommand(
     'create',
     'Create an access token for the management API. Existing tokens with the same name remain valid.',
@@ -36,28 +36,26 @@ export function tokenCommand(options: ProgramOptions): Command {
       'Instead of creating a token, grant the scopes to TLS client certificates that were issued for this name',
     )
     .addHelpText('after', CREATE_EXAMPLE)
-    .action((name: string, { scope, expires, certificate }: CreateFlags, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
+    .sessionAction(
+      async ({ client, signal, show }, name: string, { scope, expires, certificate }: CreateFlags) => {
         const wanted = { scopes: scope, expires: expires ?? null, certificate: certificate ?? false };
         const created = await client.credentials.make(name, wanted, { signal });
         const text = { table: () => describeCreated(created), value: () => created.token ?? created.name };
         show(created, text);
-      }),
+      },
     );
 
   const list = manageCommand(
     'list',
     'List the access tokens and accepted client certificate names, with their scopes and expiration times.',
-  ).action((_: unknown, command: Command) =>
-    withClient(command, options, async ({ client, signal, show }) => {
-      const found = await client.credentials.list({ signal });
-      const text = {
-        table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
-        value: () => [...new Set(found.map(({ name }) => name))].join('\n'),
-      };
-      show(found, text);
-    }),
-  );
+  ).sessionAction(async ({ client, signal, show }) => {
+    const found = await client.credentials.list({ signal });
+    const text = {
+      table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
+      value: () => [...new Set(found.map(({ name }) => name))].join('\n'),
+    };
+    show(found, text);
+  });
 
   const revoke = manageCommand(
     'revoke',
@@ -68,12 +66,12 @@ export function tokenCommand(options: ProgramOptions): Command {
       '--keep_newest',
       'Keep the newest token with this name and revoke only the older tokens, to finish a token rotation',
     )
-    .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
+    .sessionAction(
+      async ({ client, signal, show }, name: string, { keep_newest: keeps }: { keep_newest?: true }) => {
         await client.credentials.revoke(name, { signal, keep: keeps && 'newest' });
         const text = keeps ? `revoked the older tokens of ${name}` : `revoked ${name}`;
         show({ name }, { table: () => text, value: () => name });
-      }),
+      },
     );
 
   const token = new Command('token').description('Manage access tokens for the management API.');

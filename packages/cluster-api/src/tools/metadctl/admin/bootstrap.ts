@@ -4,12 +4,7 @@ import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { readRecord, writeRecord } from '../access/cluster-record.ts';
 import { CommandError } from '../framework/command-error.ts';
-import {
-  connectionFlagsOf,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { connectionFlagsOf, manageCommand } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 
 /** How long the members may take to agree on the new cluster. */
@@ -19,14 +14,14 @@ const FOUNDING_PATIENCE_MS = 10_000;
  * `member bootstrap`: allows a node with an empty data directory to bootstrap a cluster with the members of its
  * `initial_cluster`.
  */
-export function bootstrapCommand(options: ProgramOptions): Command {
+export function bootstrapCommand(): Command {
   return manageCommand('bootstrap', 'Bootstrap a new cluster from nodes with empty data directories.')
     .option(
       '--without <ids>',
       'IDs of nodes in the initial_cluster setting to leave out of the new cluster, such as 3,4. You can add these nodes later',
     )
-    .action(({ without }: { without?: string }, command: Command) =>
-      withClient(command, options, async ({ client, signal, print, warn }) => {
+    .sessionAction(
+      async ({ client, signal, print, warn }, { without }: { without?: string }, command: Command) => {
         await client.cluster.found({ without, signal });
         tellInit(connectionFlagsOf(command).token_file, warn);
         const { cluster, membership_config } = await waitUntil(
@@ -45,7 +40,7 @@ export function bootstrapCommand(options: ProgramOptions): Command {
         const members = membersOf({ membership_config });
         const nodes = members.length === 1 ? 'node' : 'nodes';
         print(`created the cluster ${cluster} with ${nodes} ${members.join(', ')}`);
-      }),
+      },
     );
 }
 

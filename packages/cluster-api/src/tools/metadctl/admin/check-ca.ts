@@ -5,7 +5,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { stateOf } from '../../shared/gateway-checks.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { certificatesIn } from '../gateways/gateway.ts';
 
@@ -22,7 +22,7 @@ const EDIT = 'add the CA to "ca" in /etc/metad-gateway/gateway.yaml';
 /**
  * `check ca`: a gateway that does not have the new CA keeps its open connections, and fails only at the next restart.
  */
-export function checkCaCommand(options: ProgramOptions): Command {
+export function checkCaCommand(): Command {
   return manageCommand(
     'ca',
     'Check that all gateways (metadata proxies on hypervisors) trust a new CA. ' +
@@ -31,7 +31,7 @@ export function checkCaCommand(options: ProgramOptions): Command {
     .argument('<file>', 'PEM file with the certificate of the new CA')
     .action((file: string, _: unknown, command: Command) => {
       const wanted = fingerprintsIn(file);
-      return withClient(command, options, async (session) => {
+      return withClient(command, async (session) => {
         const status = await session.client.gateways.status({ signal: session.signal });
         const gateways = status.gateways.filter(({ removed }) => !removed);
         const verdicts = gateways.map((gateway) => ({ name: gateway.name, ...judge(gateway, wanted) }));

@@ -7,12 +7,7 @@ import { having, resultOf } from '../../shared/comparisons.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
 import {
   type Checked,
@@ -38,7 +33,7 @@ interface CheckFlags {
 }
 
 /** `check data`: runs a consistency check on all nodes now. With `--trust`, it resolves a dispute. */
-export function checkDataCommand(options: ProgramOptions): Command {
+export function checkDataCommand(): Command {
   return manageCommand('data', 'Run a consistency check now, to verify that all nodes have the same data.')
     .option(
       '--trust <id>',
@@ -50,7 +45,7 @@ export function checkDataCommand(options: ProgramOptions): Command {
     .action((flags: CheckFlags, command: Command) => {
       if (flags.trust === undefined && (flags.yes || flags.dry_run))
         throw new CommandError('--yes and --dry-run need --trust', EXIT.usage);
-      return withClient(command, options, (session) => checkData(flags, session));
+      return withClient(command, (session) => checkData(flags, session));
     });
 }
 

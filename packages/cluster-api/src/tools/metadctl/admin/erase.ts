@@ -7,12 +7,7 @@ import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { readCluster } from './read-cluster.ts';
 
@@ -33,7 +28,7 @@ interface EraseFlags {
 }
 
 /** `erase`: removes old values for good, and waits until they have left the files of all nodes. */
-export function eraseCommand(options: ProgramOptions): Command {
+export function eraseCommand(): Command {
   return manageCommand(
     'erase',
     'Permanently erase deleted and overwritten values, such as a leaked secret, from the history and from the disks of all nodes.',
@@ -56,7 +51,7 @@ export function eraseCommand(options: ProgramOptions): Command {
     )
     .action((given: string | undefined, flags: EraseFlags, command: Command) => {
       const path = pathOf(given, flags.host);
-      return withClient(command, options, (session) => erase(path, flags, session));
+      return withClient(command, (session) => erase(path, flags, session));
     });
 }
 

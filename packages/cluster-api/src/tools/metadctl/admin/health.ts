@@ -4,7 +4,7 @@ import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, findingOf, testCluster, warningsOf } from '../../shared/health.ts';
 import { findRestoreFindings } from '../../shared/unconfirmed-restore.ts';
 import { CommandError } from '../framework/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { checkCaCommand } from './check-ca.ts';
 import { checkDataCommand } from './check-data.ts';
@@ -14,36 +14,30 @@ import { readEndpoints } from './read-cluster.ts';
  * `check health`: tests the cluster, and suggests a remedy for each failed test. The tests are in shared/health.ts, so
  * that the console comes to the same results. This file only prints them.
  */
-export function checkCommand(options: ProgramOptions): Command {
+export function checkCommand(): Command {
   const health = manageCommand(
     'health',
     'Run health checks on the cluster, and suggest a fix for each problem.',
-  ).action((_: unknown, command: Command) =>
-    withClient(command, options, async (session) => {
-      const view = await readEndpoints(session);
-      const results = [
-        ...testCluster(view),
-        findingOf('endpoints', view.split),
-        ...findRestoreFindings(view),
-      ];
-      const failed = results.filter(({ passed }) => !passed);
-      const [gateways, guestFaults] = await Promise.all([
-        readGatewayFindings(session.client.gateways, session),
-        readGuestFaults(session.client.fleet, session),
-      ]);
-      const report = [...results, ...gateways, ...warningsOf(view, guestFaults)];
-      session.show(report, {
-        table: () => formatTable(report.flatMap(rowsOf)),
-        value: () => failed.map(({ test }) => test).join('\n'),
-      });
-      if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
-    }),
-  );
+  ).sessionAction(async (session) => {
+    const view = await readEndpoints(session);
+    const results = [...testCluster(view), findingOf('endpoints', view.split), ...findRestoreFindings(view)];
+    const failed = results.filter(({ passed }) => !passed);
+    const [gateways, guestFaults] = await Promise.all([
+      readGatewayFindings(session.client.gateways, session),
+      readGuestFaults(session.client.fleet, session),
+    ]);
+    const report = [...results, ...gateways, ...warningsOf(view, guestFaults)];
+    session.show(report, {
+      table: () => formatTable(report.flatMap(rowsOf)),
+      value: () => failed.map(({ test }) => test).join('\n'),
+    });
+    if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
+  });
   return new Command('check')
     .description("Check the cluster's health, data consistency, or readiness for a new CA.")
     .addCommand(health)
-    .addCommand(checkDataCommand(options))
-    .addCommand(checkCaCommand(options));
+    .addCommand(checkDataCommand())
+    .addCommand(checkCaCommand());
 }
 
 function rowsOf({ test, passed, warning, fault, remedy, note }: Finding): string[][] {

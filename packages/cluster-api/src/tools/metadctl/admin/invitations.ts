@@ -4,12 +4,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { formatSpan, printable, shortTime } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
 interface InviteFlags {
@@ -26,16 +21,16 @@ interface InviteFlags {
  * `invitation`: an invitation is a secret with which a node joins by itself as an invited learner: an untrusted read
  * replica that can never vote.
  */
-export function invitationCommand(options: ProgramOptions): Command {
+export function invitationCommand(): Command {
   return new Command('invitation')
     .description('List and revoke the invitations with which learners join the cluster.')
-    .addCommand(listInvitationsCommand(options))
-    .addCommand(revokeInvitationCommand(options))
+    .addCommand(listInvitationsCommand())
+    .addCommand(revokeInvitationCommand())
     .addHelpText('after', '\nTo create an invitation, use metadctl member invite.');
 }
 
 /** `member invite`: creates an invitation. */
-export function inviteCommand(options: ProgramOptions): Command {
+export function inviteCommand(): Command {
   return manageCommand(
     'invite',
     'Create an invitation: a secret that lets new nodes join the cluster as learners (read-only, non-voting nodes).',
@@ -67,46 +62,40 @@ export function inviteCommand(options: ProgramOptions): Command {
       "Allow nodes that have joined with this invitation to forward VMs' requests for identity tokens (JWTs)",
     )
     .addHelpText('after', INVITE_EXAMPLE)
-    .action((flags: InviteFlags, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
-        const terms = {
-          uses: isUnlimited(flags.uses) ? null : Number(flags.uses),
-          expires: isUnlimited(flags.expires) ? null : flags.expires,
-          removeAfter: isUnlimited(flags.remove_after) ? null : flags.remove_after,
-          reports: flags.reports ?? false,
-          tokens: flags.tokens ?? false,
-        };
-        const created = await client.cluster.invite(terms, { signal });
-        show(created, { table: () => describeCreated(created), value: () => created.invitation });
-      }),
-    );
+    .sessionAction(async ({ client, signal, show }, flags: InviteFlags) => {
+      const terms = {
+        uses: isUnlimited(flags.uses) ? null : Number(flags.uses),
+        expires: isUnlimited(flags.expires) ? null : flags.expires,
+        removeAfter: isUnlimited(flags.remove_after) ? null : flags.remove_after,
+        reports: flags.reports ?? false,
+        tokens: flags.tokens ?? false,
+      };
+      const created = await client.cluster.invite(terms, { signal });
+      show(created, { table: () => describeCreated(created), value: () => created.invitation });
+    });
 }
 
-function listInvitationsCommand(options: ProgramOptions): Command {
+function listInvitationsCommand(): Command {
   return manageCommand(
     'list',
     'List the invitations created by metadctl member invite. The secrets are not shown.',
-  ).action((_: unknown, command: Command) =>
-    withClient(command, options, async ({ client, signal, show }) => {
-      const found = await client.cluster.invitations({ signal });
-      show(found, {
-        table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
-        value: () => found.map(({ id }) => id).join('\n'),
-      });
-    }),
-  );
+  ).sessionAction(async ({ client, signal, show }) => {
+    const found = await client.cluster.invitations({ signal });
+    show(found, {
+      table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
+      value: () => found.map(({ id }) => id).join('\n'),
+    });
+  });
 }
 
-function revokeInvitationCommand(options: ProgramOptions): Command {
+function revokeInvitationCommand(): Command {
   return manageCommand('revoke', 'Revoke an invitation. Learners that already joined with it remain members.')
     .argument('<invitation>', 'ID of the invitation, as shown by metadctl invitation list', checkId)
-    .action((id: string, _: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
-        const revoked = await client.cluster.revokeInvitation(id, { signal });
-        const text = `revoked the invitation ${id}. Learners that already joined with it remain members; to remove one, run metadctl member remove ID`;
-        show(revoked, { table: () => text, value: () => id });
-      }),
-    );
+    .sessionAction(async ({ client, signal, show }, id: string) => {
+      const revoked = await client.cluster.revokeInvitation(id, { signal });
+      const text = `revoked the invitation ${id}. Learners that already joined with it remain members; to remove one, run metadctl member remove ID`;
+      show(revoked, { table: () => text, value: () => id });
+    });
 }
 
 const INVITE_EXAMPLE = `

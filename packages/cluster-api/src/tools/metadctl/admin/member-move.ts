@@ -3,12 +3,7 @@ import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { members } from '../../../common/values/values.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { refuseInvited } from './invitations.ts';
 import { retryOutdated } from './retry-outdated.ts';
@@ -20,7 +15,7 @@ const PATIENCE_MS = 30_000;
 type Addresses = ReadonlyMap<number, string>;
 
 /** `member move`: tells nodes that members have new addresses. This works without a leader. */
-export function moveCommand(options: ProgramOptions): Command {
+export function moveCommand(): Command {
   return manageCommand('move', 'Update the cluster membership after the addresses of nodes have changed.')
     .argument(
       '<ID=HOST:PORT...>',
@@ -29,7 +24,7 @@ export function moveCommand(options: ProgramOptions): Command {
     .addHelpText('after', NOTES)
     .action((words: readonly string[], _: unknown, command: Command) => {
       const addresses = newAddresses(words, command);
-      return withClient(command, options, async (session) => {
+      return withClient(command, async (session) => {
         await moveMembers(addresses, session);
         session.print('the cluster has recorded the new addresses');
       });

@@ -4,12 +4,7 @@ import { SETTINGS } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { hideProgress } from '../framework/progress.ts';
 import { bootstrapCommand } from './bootstrap.ts';
 import { inviteCommand } from './invitations.ts';
@@ -21,10 +16,10 @@ interface NewMemberFlags {
 }
 
 /** `member`: adds, removes and replaces nodes. */
-export function memberCommand(options: ProgramOptions): Command {
+export function memberCommand(): Command {
   const run = async (command: Command, act: (changes: MemberChanges) => Promise<void>): Promise<void> => {
     try {
-      await withClient(command, options, (session) => act(new MemberChanges(session)));
+      await withClient(command, (session) => act(new MemberChanges(session)));
     } finally {
       hideProgress();
     }
@@ -74,21 +69,19 @@ export function memberCommand(options: ProgramOptions): Command {
   const snapshot = manageCommand(
     'snapshot',
     'Take a snapshot on the node that handles the request, to compact its Raft log.',
-  ).action((_: unknown, command: Command) =>
-    withClient(command, options, async ({ client, signal, print }) => {
-      const { log_id, version, bytes } = await client.cluster.takeSnapshot({ signal });
-      print(`took a snapshot at log index ${log_id.index}: version ${version}, ${formatBytes(bytes)}`);
-    }),
-  );
+  ).sessionAction(async ({ client, signal, print }) => {
+    const { log_id, version, bytes } = await client.cluster.takeSnapshot({ signal });
+    print(`took a snapshot at log index ${log_id.index}: version ${version}, ${formatBytes(bytes)}`);
+  });
 
   const shrink = manageCommand(
     'shrink',
     'Return unused space in the database files to the file system, on each node in --endpoints in turn.',
-  ).action((_: unknown, command: Command) => withClient(command, options, shrinkEach));
+  ).sessionAction(shrinkEach);
 
   const member = new Command('member').description('Add, remove and replace nodes.');
-  const changes = [add, promote, demote, remove, replace, moveCommand(options)];
-  for (const command of [...changes, inviteCommand(options), bootstrapCommand(options), snapshot, shrink])
+  const changes = [add, promote, demote, remove, replace, moveCommand()];
+  for (const command of [...changes, inviteCommand(), bootstrapCommand(), snapshot, shrink])
     member.addCommand(command);
   return member.addHelpText('after', NOTES);
 }

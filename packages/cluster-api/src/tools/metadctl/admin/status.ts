@@ -6,12 +6,7 @@ import { isCatchingUp } from '../../shared/invited-learner-checks.ts';
 import { checkMembers, type Fault, NOT_CAUGHT_UP } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, waitUntil } from '../framework/progress.ts';
 import { describeSplit } from '../framework/same-cluster-check.ts';
 import { compareEndpoints, type EndpointsView, readEndpoints, readStartingCluster } from './read-cluster.ts';
@@ -27,7 +22,7 @@ const STANDBY_PATIENCE_MS = 10_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
 
 /** `status`: the members and their state, as the queried node sees them. */
-export function statusCommand(options: ProgramOptions): Command {
+export function statusCommand(): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
     .option(
       '--wait',
@@ -43,8 +38,8 @@ export function statusCommand(options: ProgramOptions): Command {
       'List every invited learner (a read-only node that has joined with an invitation). ' +
         'By default, if there are more than 10, the table lists only learners that need attention, up to 10',
     )
-    .action((flags: { wait?: true; ignore_absent?: true; watch?: true; all?: true }, command: Command) =>
-      withClient(command, options, async (session) => {
+    .sessionAction(
+      async (session, flags: { wait?: true; ignore_absent?: true; watch?: true; all?: true }) => {
         const read = async () =>
           compareEndpoints(await readStartingCluster(session, { waitsForBootstrap: true }), session);
         const find = (view: EndpointsView) => findWaitReason(view, flags.ignore_absent ?? false);
@@ -64,7 +59,7 @@ export function statusCommand(options: ProgramOptions): Command {
         session.print(format(view));
         const problem = findProblem(view);
         if (problem !== null) throw new CommandError(problem);
-      }),
+      },
     );
 }
 

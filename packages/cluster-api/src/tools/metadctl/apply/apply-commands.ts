@@ -2,7 +2,7 @@ import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { collect, parseNetwork, parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { EXPOSE } from '../hosts/grant-flags.ts';
 import { TAKE_DATA } from '../hosts/host-flags.ts';
 import { allProfiles } from '../hosts/profiles.ts';
@@ -35,7 +35,7 @@ export function planCommand(name: string, description: string): Command {
 }
 
 /** `export`: writes the cluster's content as files. */
-export function exportCommand(options: ProgramOptions): Command {
+export function exportCommand(): Command {
   return manageCommand(
     'export',
     "Write the cluster's data, hosts, profiles, IP ranges, networks and cloud-init files to a folder that metadctl apply can read.",
@@ -50,12 +50,12 @@ export function exportCommand(options: ProgramOptions): Command {
     .option('--force', 'Overwrite an earlier export in the folder')
     .action(async (folder: string, flags: ExportFlags, command: Command) => {
       const { exportTo } = await import('./export.ts');
-      await withClient(command, options, (session) => exportTo(folder, flags, session));
+      await withClient(command, (session) => exportTo(folder, flags, session));
     });
 }
 
 /** `apply`: makes the cluster match files. */
-export function applyCommand(options: ProgramOptions): Command {
+export function applyCommand(): Command {
   return planCommand(
     'apply',
     'Update the cluster to match the configuration in a folder, a YAML or JSON file, or a CSV file of hosts.',
@@ -157,7 +157,7 @@ export function applyCommand(options: ProgramOptions): Command {
       const { apply, readDesiredState } = await import('./apply.ts');
       // Only the cluster can tell which rows have an unknown profile. Other input is checked before connecting.
       const desired = flags.skip_invalid && flags.profile_column ? null : readDesiredState(source, flags);
-      await withClient(command, options, async (session) => {
+      await withClient(command, async (session) => {
         if (desired !== null) return await apply(desired, flags, session);
         const storedProfiles = new Set((await allProfiles(session)).map(({ name }) => name));
         return await apply(readDesiredState(source, { ...flags, storedProfiles }), flags, session);

@@ -106,7 +106,6 @@ function backupCommand(options: ProgramOptions): Command {
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(
         command,
-        options,
         (session) =>
           backUpTo(destination, flags, session, {
             identity: flags.identity,

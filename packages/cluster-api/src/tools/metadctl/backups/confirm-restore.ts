@@ -4,12 +4,7 @@ import { ago, plural, printable, shortTime } from '../../shared/text.ts';
 import { unconfirmedRestoreOf } from '../../shared/unconfirmed-restore.ts';
 import { readStartingCluster } from '../admin/read-cluster.ts';
 import { confirm } from '../framework/confirm.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 
 interface ConfirmFlags {
   readonly yes?: true;
@@ -28,16 +23,14 @@ export function trustBackupOption(): Option {
   );
 }
 
-export function confirmRestoreCommand(options: ProgramOptions): Command {
+export function confirmRestoreCommand(): Command {
   return manageCommand(
     'confirm-restore',
     'Show the age of a restored backup and the access that it grants, and let the cluster serve guests and gateways.',
   )
     .option('--yes', 'Do not ask for confirmation')
     .option('--dry_run', 'Show what would become valid, and change nothing')
-    .action((flags: ConfirmFlags, command: Command) =>
-      withClient(command, options, (session) => confirmRestore(flags, session)),
-    );
+    .sessionAction((session, flags: ConfirmFlags) => confirmRestore(flags, session));
 }
 
 async function confirmRestore(flags: ConfirmFlags, session: ManageSession): Promise<void> {

@@ -3,16 +3,11 @@ import { Command, InvalidArgumentError } from 'commander';
 import { withoutSecrets } from '../../../common/process/hidden-secrets.ts';
 import { describePlace } from '../../shared/last-backup.ts';
 import { formatSpan, printable } from '../../shared/text.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
 /** The commands on the cluster's records of the folders and buckets that get its backups. */
-export function backupPlaceCommand(options: ProgramOptions): Command {
+export function backupPlaceCommand(): Command {
   return new Command('backup-place')
     .description(
       'List or retire backup places: the folders and buckets that hold the backups of the cluster.',
@@ -25,7 +20,7 @@ export function backupPlaceCommand(options: ProgramOptions): Command {
       manageCommand(
         'list',
         'List the folders and buckets that receive backups, each with its last backup.',
-      ).action((_, command: Command) => withClient(command, options, list)),
+      ).sessionAction(list),
     )
     .addCommand(
       manageCommand(
@@ -37,9 +32,7 @@ export function backupPlaceCommand(options: ProgramOptions): Command {
           'Name of the backup folder or bucket, as shown by metadctl backup-place list',
           parsePlaceName,
         )
-        .action((name: string, _, command: Command) =>
-          withClient(command, options, (session) => retire(name, session)),
-        )
+        .sessionAction((session, name: string) => retire(name, session))
         .addHelpText(
           'after',
           '\nStop the backup job first. Otherwise its next backup registers the folder or bucket again.',

@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander';
 import { printable } from '../../shared/text.ts';
 import { ContextFile } from '../framework/context-file.ts';
-import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, Program } from '../framework/manage-command.ts';
 import { asDeclared, withHyphens } from '../framework/option-spelling.ts';
 
 // Finds the candidates for tab completion. The shell scripts in completion.ts get them through the hidden command
@@ -134,15 +134,16 @@ async function readFromCluster(
 ): Promise<readonly string[]> {
   let found: readonly string[] = [];
   const signal = AbortSignal.timeout(TIME_LIMIT_MS);
-  // This command is never registered. It only parses the connection flags as a real command would, and ignores the rest.
+  // This command only parses the connection flags as a real command would, and ignores the rest.
   const parser = manageCommand('names', '');
+  new Program({ print: () => undefined, interruption: () => signal }).addCommand(parser);
   await parser
     .allowUnknownOption()
     .allowExcessArguments()
     .exitOverride()
     .configureOutput({ writeErr: () => undefined })
-    .action(async (_: unknown, command: Command) => {
-      found = await withClient(command, { print: () => undefined, interruption: () => signal }, read);
+    .sessionAction(async (session) => {
+      found = await read(session);
     })
     .parseAsync(
       earlier.map((word) => asDeclared(parser, word)),

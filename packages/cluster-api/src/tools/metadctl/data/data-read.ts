@@ -4,30 +4,28 @@ import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
 import { contentText } from '../framework/format-differences.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand } from '../framework/manage-command.ts';
 import { formatContent, formatTable, forStream, leavesOf } from '../framework/output.ts';
 import { addressToAsk } from '../hosts/explain.ts';
 
 /** `get`: shows a value or a branch, as it is stored or as a host sees it. */
-export function getCommand(options: ProgramOptions): Command {
+export function getCommand(): Command {
   return manageCommand('get', 'Show a value, or everything below a path.')
     .argument('[path]', 'Path in the metadata, such as /nodes/web-1', '/')
     .option(
       '--as <host>',
       'Show the path as this host would see it, including paths below /self. Specify the host by name, address or ID',
     )
-    .action((path: string, { as: host }: { as?: string }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, output, signal, print } = session;
-        const ip = host === undefined ? undefined : await addressToAsk(host, session);
-        const state =
-          ip === undefined
-            ? await client.data.get(path, { signal })
-            : await client.preview({ ip, path }, { signal });
-        if (!state.found) throw nothingAt(path);
-        print(output === 'table' ? contentTable(state.value) : formatContent(state.value, output));
-      }),
-    );
+    .sessionAction(async (session, path: string, { as: host }: { as?: string }) => {
+      const { client, output, signal, print } = session;
+      const ip = host === undefined ? undefined : await addressToAsk(host, session);
+      const state =
+        ip === undefined
+          ? await client.data.get(path, { signal })
+          : await client.preview({ ip, path }, { signal });
+      if (!state.found) throw nothingAt(path);
+      print(output === 'table' ? contentTable(state.value) : formatContent(state.value, output));
+    });
 }
 
 /** Formats a branch as a table. A single value is printed as it is, so that a script can use it without `-o value`. */
@@ -37,50 +35,46 @@ function contentTable(content: MetadataValue): string {
 }
 
 /** `list`: shows the names below a path, without their content. */
-export function listCommand(options: ProgramOptions): Command {
+export function listCommand(): Command {
   return manageCommand(
     'list',
     'List the keys directly below a path. Keys that have children end with a slash.',
   )
     .argument('[path]', 'Path in the metadata, such as /nodes/web-1', '/')
-    .action((path: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
-        const names: string[] = [];
-        for await (const name of client.data.names(path, { signal })) names.push(name);
-        if (names.length === 0 && canonicalPath(path) !== '/') {
-          const { found } = await client.data.get(path, { signal });
-          throw found
-            ? new CommandError(`${path} is a value; show it with metadctl get ${path}`)
-            : nothingAt(path);
-        }
-        show(names, { table: () => names.map(printable).join('\n'), value: () => names.join('\n') });
-      }),
-    );
+    .sessionAction(async ({ client, signal, show }, path: string) => {
+      const names: string[] = [];
+      for await (const name of client.data.names(path, { signal })) names.push(name);
+      if (names.length === 0 && canonicalPath(path) !== '/') {
+        const { found } = await client.data.get(path, { signal });
+        throw found
+          ? new CommandError(`${path} is a value; show it with metadctl get ${path}`)
+          : nothingAt(path);
+      }
+      show(names, { table: () => names.map(printable).join('\n'), value: () => names.join('\n') });
+    });
 }
 
 /**
  * `find`: searches all names and values. That includes hidden values, such as /a while /a/b exists, which `get` does
  * not show.
  */
-export function findCommand(options: ProgramOptions): Command {
+export function findCommand(): Command {
   return manageCommand('find', 'Search key names and values for a string, ignoring case.')
     .argument('<text>', 'Text to find, such as 10.0.0.9')
     .argument('[path]', 'Search only below this path', '/')
-    .action((text: string, path: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, output, show, warn }) => {
-        const found = new Map<string, string>();
-        const hidden = new Set<string>();
-        const onHidden = (match: string) => hidden.add(match);
-        for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
-          found.set(match, value);
-        if (found.size === 0) throw new CommandError(`found no ${JSON.stringify(text)}`, EXIT.notFound);
-        if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);
-        show(Object.fromEntries(found), {
-          table: () => formatTable([...found].map((match) => rowOf(match, hidden))),
-          value: () => [...found.keys()].join('\n'),
-        });
-      }),
-    );
+    .sessionAction(async ({ client, signal, output, show, warn }, text: string, path: string) => {
+      const found = new Map<string, string>();
+      const hidden = new Set<string>();
+      const onHidden = (match: string) => hidden.add(match);
+      for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
+        found.set(match, value);
+      if (found.size === 0) throw new CommandError(`found no ${JSON.stringify(text)}`, EXIT.notFound);
+      if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);
+      show(Object.fromEntries(found), {
+        table: () => formatTable([...found].map((match) => rowOf(match, hidden))),
+        value: () => [...found.keys()].join('\n'),
+      });
+    });
 }
 
 const HIDDEN = 'hidden by the values below it';

@@ -4,7 +4,7 @@ import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type ManageCommand, type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { merge, planBlindWrite, planChanges } from './data-changes.ts';
 import { collectFilters, type Filter, isForbidden, select } from './selection.ts';
@@ -29,7 +29,7 @@ last line break. --raw stores any text file whole.
   metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
 
 /** `put`: stores one value, or a document. */
-export function putCommand(options: ProgramOptions): Command {
+export function putCommand(): Command {
   const put = dataWriteCommand('put', 'Store a value, or the contents of a file, at a path.')
     .argument('[value]', 'Value to store. Omit the value if you pass --file')
     .option(
@@ -44,7 +44,7 @@ export function putCommand(options: ProgramOptions): Command {
   for (const option of formatOptions()) put.addOption(option);
   return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
     const document = documentOf(value, flags);
-    await withClient(command, options, async (session) =>
+    await withClient(command, async (session) =>
       write(await planPut(path, document, flags, session), flags, session),
     );
   });
@@ -87,19 +87,18 @@ function documentOf(value: string | undefined, flags: PutFlags): Parsed {
 }
 
 /** `delete`: removes everything at and below a path. */
-export function deleteCommand(options: ProgramOptions): Command {
-  return dataWriteCommand('delete', 'Remove a value, or everything below a path.').action(
-    (path: string, flags: DataFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal } = session;
-        const { content, matches, hasWildcard } = await select(client, { path, where: flags.where }, signal);
-        const changes = [...matches]
-          .filter(([, before]) => before.size > 0)
-          .map(([match, before]) => ({ path: match, before, after: new Map() }));
-        if (changes.length === 0) throw nothingAt(path);
-        const plan = await planChanges(changes, content, session);
-        await write({ ...plan, needsConsent: hasWildcard }, flags, session);
-      }),
+export function deleteCommand(): Command {
+  return dataWriteCommand('delete', 'Remove a value, or everything below a path.').sessionAction(
+    async (session, path: string, flags: DataFlags) => {
+      const { client, signal } = session;
+      const { content, matches, hasWildcard } = await select(client, { path, where: flags.where }, signal);
+      const changes = [...matches]
+        .filter(([, before]) => before.size > 0)
+        .map(([match, before]) => ({ path: match, before, after: new Map() }));
+      if (changes.length === 0) throw nothingAt(path);
+      const plan = await planChanges(changes, content, session);
+      await write({ ...plan, needsConsent: hasWildcard }, flags, session);
+    },
   );
 }
 
@@ -109,7 +108,7 @@ function parsePath(path: string): string {
   throw new InvalidArgumentError('Expected a path, such as /nodes/web-1, or / for all data.');
 }
 
-function dataWriteCommand(name: string, description: string): Command {
+function dataWriteCommand(name: string, description: string): ManageCommand {
   return writeCommand(name, description)
     .argument(
       '<path>',

@@ -8,13 +8,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { ContextFile } from '../framework/context-file.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
 import { formatDifferences } from '../framework/format-differences.ts';
-import {
-  connectionOf,
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { connectionOf, type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { parseVersion, treeOption } from './history.ts';
 import { readContent } from './selection.ts';
 
@@ -30,7 +24,7 @@ type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & FormatFlags 
 type Comparison = Omit<Diff, 'from' | 'to' | 'cursor'>;
 
 /** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
-export function diffCommand(options: ProgramOptions): Command {
+export function diffCommand(): Command {
   const diff = manageCommand(
     'diff',
     'Compare two versions of the data, or compare the current data with another cluster or a file.',
@@ -51,15 +45,13 @@ export function diffCommand(options: ProgramOptions): Command {
     )
     .addHelpText('after', NOTES);
   for (const option of formatOptions()) diff.addOption(option);
-  return diff.action((path: string, flags: DiffFlags, command: Command) =>
-    withClient(command, options, async (session) => {
-      const comparison = await compare(path, flags, session);
-      session.show(comparison, {
-        table: () => formatComparison(comparison),
-        value: () => pathsOf(comparison, flags).join('\n'),
-      });
-    }),
-  );
+  return diff.sessionAction(async (session, path: string, flags: DiffFlags) => {
+    const comparison = await compare(path, flags, session);
+    session.show(comparison, {
+      table: () => formatComparison(comparison),
+      value: () => pathsOf(comparison, flags).join('\n'),
+    });
+  });
 }
 
 async function compare(

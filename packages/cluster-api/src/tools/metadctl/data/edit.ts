@@ -12,35 +12,32 @@ import { valuesAt } from '../../shared/values.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
-import { type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { planChanges } from './data-changes.ts';
 
 /** `edit`: changes a value or a branch in the user's editor. */
-export function editCommand(options: ProgramOptions): Command {
+export function editCommand(): Command {
   return writeCommand('edit', 'Change a value, or everything below a path, in $EDITOR.')
     .argument('<path>', 'Path in the metadata, such as /nodes/web-1', parseWrittenPath)
-    .action((path: string, flags: WriteFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal } = session;
-        const state = await client.data.get(path, { signal });
-        if (!state.found)
-          throw new CommandError(
-            `there is nothing at ${path}; create it with metadctl put ${path} VALUE`,
-            EXIT.notFound,
-          );
-        const before = valuesAt(path, asParsed(state.value, path));
-        const content = { path, values: before, version: state.version };
-        await withDraft(path, state.value, async (edited) => {
-          const after = valuesAt(path, edited);
-          const plan = await planChanges([{ path, before, after }], content, session, {
-            requiresUnchanged: true,
-          });
-          await write(plan, flags, session);
-          return !flags.dry_run;
+    .sessionAction(async (session, path: string, flags: WriteFlags) => {
+      const { client, signal } = session;
+      const state = await client.data.get(path, { signal });
+      if (!state.found)
+        throw new CommandError(
+          `there is nothing at ${path}; create it with metadctl put ${path} VALUE`,
+          EXIT.notFound,
+        );
+      const before = valuesAt(path, asParsed(state.value, path));
+      const content = { path, values: before, version: state.version };
+      await withDraft(path, state.value, async (edited) => {
+        const after = valuesAt(path, edited);
+        const plan = await planChanges([{ path, before, after }], content, session, {
+          requiresUnchanged: true,
         });
-      }),
-    );
+        await write(plan, flags, session);
+        return !flags.dry_run;
+      });
+    });
 }
 
 /** Lets the user edit the content in a file. Removes the file if `save` returns true, or if the user changed nothing. */

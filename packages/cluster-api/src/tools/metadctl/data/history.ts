@@ -8,12 +8,7 @@ import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { awaitPreview } from '../framework/preview.ts';
 import { formatReachReport, reachReportOf } from '../framework/reach.ts';
 import { joinWarnings, undoAdvice } from '../framework/write.ts';
@@ -24,14 +19,18 @@ const MAX_SHOWN = 6;
 const MAX_SHOWN_IN_DRY_RUN = 10_000;
 
 /** `history`: who changed what, and when. */
-export function historyCommand(options: ProgramOptions): Command {
+export function historyCommand(): Command {
   return manageCommand('history', 'Show who changed what and when, newest first.')
     .argument('[path]', 'Show only changes at and below this path', '/')
     .addOption(treeOption())
     .option('--before <version>', 'Show only changes older than this version number', parseVersion)
     .option('--limit <number>', 'Maximum number of versions (writes) to show', parseVersion, 20)
-    .action((path: string, flags: Pick<HistoryOptions, 'tree' | 'before' | 'limit'>, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
+    .sessionAction(
+      async (
+        { client, signal, show },
+        path: string,
+        flags: Pick<HistoryOptions, 'tree' | 'before' | 'limit'>,
+      ) => {
         const { tree, before, limit } = flags;
         // Without a path, a credential that may read only a part of the data gets that part of the history, and no 403.
         const partial = path === '/' && tree === undefined;
@@ -44,7 +43,7 @@ export function historyCommand(options: ProgramOptions): Command {
           table: () => formatPage(page, path),
           value: () => page.changes.map(({ version }) => version).join('\n'),
         });
-      }),
+      },
     );
 }
 
@@ -86,7 +85,7 @@ interface UndoFlags {
 }
 
 /** `undo`: restores what a version removed or replaced. */
-export function undoCommand(options: ProgramOptions): Command {
+export function undoCommand(): Command {
   return manageCommand('undo', 'Revert a write, restoring everything that it removed or replaced.')
     .argument(
       '<version>',
@@ -103,9 +102,7 @@ export function undoCommand(options: ProgramOptions): Command {
       '--expose',
       'Revert the write even if access rules or /self mappings have changed since, so that more clients could read the restored data',
     )
-    .action((version: number, flags: UndoFlags, command: Command) =>
-      withClient(command, options, (session) => undo(version, flags, session)),
-    );
+    .sessionAction((session, version: number, flags: UndoFlags) => undo(version, flags, session));
 }
 
 async function undo(version: number, flags: UndoFlags, session: ManageSession): Promise<void> {

@@ -8,12 +8,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import type { KillOrder } from './lock-watchdog.ts';
 import { runProgram } from './run-program.ts';
 
@@ -40,7 +35,7 @@ interface LockFlags {
 }
 
 /** `lock`: runs a program while it holds a lease. */
-export function lockCommand(options: ProgramOptions): Command {
+export function lockCommand(): Command {
   return manageCommand(
     'lock',
     'Run a command while holding a lease, so that only one machine runs it at a time.',
@@ -59,30 +54,28 @@ export function lockCommand(options: ProgramOptions): Command {
     )
     .option('--holder <name>', 'Name that readers of the lease see (default: the author of your writes)')
     .addHelpText('after', NOTES)
-    .action((name: string, program: readonly string[], flags: LockFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal, warn } = session;
-        const watchdog = await startWatchdog();
+    .sessionAction(async (session, name: string, program: readonly string[], flags: LockFlags) => {
+      const { client, signal, warn } = session;
+      const watchdog = await startWatchdog();
+      try {
+        const lease = await client.leases
+          .acquire(name, { ttlMs: flags.ttl, waitMs: flags.wait, holder: flags.holder, signal })
+          .catch((error: unknown) => {
+            throw statusOf(error) === 409 ? conflict(`somebody else holds the lease ${name}`) : error;
+          });
         try {
-          const lease = await client.leases
-            .acquire(name, { ttlMs: flags.ttl, waitMs: flags.wait, holder: flags.holder, signal })
-            .catch((error: unknown) => {
-              throw statusOf(error) === 409 ? conflict(`somebody else holds the lease ${name}`) : error;
-            });
-          try {
-            await runHolding(lease, program, watchdog, session);
-          } finally {
-            await lease
-              .release({ timeoutMs: Math.min(flags.ttl, RELEASE_TIMEOUT_MS) })
-              .catch((error: unknown) =>
-                warn(`cannot release the lease, so it stays held until it expires: ${reasonOf(error)}`),
-              );
-          }
+          await runHolding(lease, program, watchdog, session);
         } finally {
-          watchdog.kill('SIGKILL');
+          await lease
+            .release({ timeoutMs: Math.min(flags.ttl, RELEASE_TIMEOUT_MS) })
+            .catch((error: unknown) =>
+              warn(`cannot release the lease, so it stays held until it expires: ${reasonOf(error)}`),
+            );
         }
-      }),
-    );
+      } finally {
+        watchdog.kill('SIGKILL');
+      }
+    });
 }
 
 function parseTime(text: string): number {

@@ -6,12 +6,7 @@ import { asParsed } from '../../shared/files/tree.ts';
 import { differencesOf, valuesAt } from '../../shared/values.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { formatDifferences } from '../framework/format-differences.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatContent, formatDocument, type OutputForm } from '../framework/output.ts';
 import { runProgram } from './run-program.ts';
 
@@ -27,7 +22,7 @@ children. Any that still run are killed after 5 seconds, or at a second signal.
 Example: metadctl watch /roles/web -- ./reload.sh --quiet`;
 
 /** `watch`: shows changes, or runs a program for each. */
-export function watchCommand(options: ProgramOptions): Command {
+export function watchCommand(): Command {
   return manageCommand('watch', 'Watch a path, and print each change or run a command after each change.')
     .argument('<path>', 'Path in the metadata, such as /nodes/web-1', (path) => canonicalPath(path))
     .argument(
@@ -35,17 +30,15 @@ export function watchCommand(options: ProgramOptions): Command {
       'Program and arguments to run at the start and after each change. Put -- before the program name',
     )
     .addHelpText('after', NOTES)
-    .action((path: string, program: readonly string[], _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal } = session;
-        const handle = program.length === 0 ? printer(path, session) : runner(path, program, session);
-        const closed = new AbortController();
-        process.stdout.once('error', () => closed.abort());
-        const either = AbortSignal.any([signal, closed.signal]);
-        for await (const state of client.data.watch(path, { signal: either, onFailure: reporter() }))
-          await handle(state);
-      }),
-    );
+    .sessionAction(async (session, path: string, program: readonly string[]) => {
+      const { client, signal } = session;
+      const handle = program.length === 0 ? printer(path, session) : runner(path, program, session);
+      const closed = new AbortController();
+      process.stdout.once('error', () => closed.abort());
+      const either = AbortSignal.any([signal, closed.signal]);
+      for await (const state of client.data.watch(path, { signal: either, onFailure: reporter() }))
+        await handle(state);
+    });
 }
 
 /** Reports each failure once, not at each attempt. */

@@ -14,12 +14,7 @@ import { plural, printable } from '../../shared/text.ts';
 import { withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { type Collected, collect, json } from './collect.ts';
 import { tar } from './tar.ts';
@@ -37,7 +32,7 @@ const ADVICE = new Map<number | null, string>([
 const DEFAULT_ADVICE = 'Check that the node is running and reachable, and read the log on its machine';
 
 /** `debug` contacts only `--endpoints`, so the admin token never goes to an address that a node has reported. */
-export function debugCommand(options: ProgramOptions): Command {
+export function debugCommand(): Command {
   return manageCommand('debug', 'Write a support bundle with diagnostics of each node in --endpoints.')
     .argument('[file]', 'Archive to create, or - for standard output. Default: metad-debug-TIME.tar.gz')
     .addOption(
@@ -45,8 +40,8 @@ export function debugCommand(options: ProgramOptions): Command {
         .argParser(flagParser(duration(PROFILE_MS)))
         .default(10_000, '10s'),
     )
-    .action((file: string | undefined, flags: { duration: number }, command: Command) =>
-      withClient(command, options, (session) => writeBundle(session, file, flags.duration)),
+    .sessionAction((session, file: string | undefined, flags: { duration: number }) =>
+      writeBundle(session, file, flags.duration),
     );
 }
 

@@ -3,7 +3,7 @@ import type { Reader } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';
 import { type ListEntry, Listing, parseLimit } from '../framework/listing.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand } from '../framework/manage-command.ts';
 
 const MAX_PAGE_READERS = 1000;
 
@@ -11,31 +11,28 @@ const MAX_PAGE_READERS = 1000;
  * `readers`: lists the hosts, addresses and ranges whose mappings and rules let them see a path of the data.
  * `client.audience` is the API's name for such queries, and has nothing to do with JWTs.
  */
-export function readersCommand(options: ProgramOptions): Command {
+export function readersCommand(): Command {
   return manageCommand(
     'readers',
     'List the hosts, addresses and IP ranges that can read any value at or below a path.',
   )
     .argument('<path>', 'Path in the metadata, such as /nodes/web-1', canonicalPath)
     .option('--limit <number>', 'Maximum number of rows to list. Default: no limit', parseLimit)
-    .action((path: string, flags: { readonly limit?: number }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal, warn } = session;
-        const listing = new Listing(session, ['HOST', 'ADDRESS', 'KEY', 'RULE', 'SEES']);
-        let left = flags.limit ?? Number.POSITIVE_INFINITY;
-        let cursor: string | null = null;
-        do {
-          const pageSize = Math.min(left, MAX_PAGE_READERS);
-          const page = await client.audience.readersPage(path, { pageSize, cursor, signal });
-          listing.add(page.items.map(entryOf));
-          left -= page.items.length;
-          cursor = page.cursor as string | null;
-        } while (cursor !== null && left > 0 && !session.isOutputClosed());
-        listing.end(`Nobody can see a value at or below ${printable(path)}.`);
-        if (cursor !== null && left === 0)
-          warn('the list was truncated at --limit; there may be more readers');
-      }),
-    );
+    .sessionAction(async (session, path: string, flags: { readonly limit?: number }) => {
+      const { client, signal, warn } = session;
+      const listing = new Listing(session, ['HOST', 'ADDRESS', 'KEY', 'RULE', 'SEES']);
+      let left = flags.limit ?? Number.POSITIVE_INFINITY;
+      let cursor: string | null = null;
+      do {
+        const pageSize = Math.min(left, MAX_PAGE_READERS);
+        const page = await client.audience.readersPage(path, { pageSize, cursor, signal });
+        listing.add(page.items.map(entryOf));
+        left -= page.items.length;
+        cursor = page.cursor as string | null;
+      } while (cursor !== null && left > 0 && !session.isOutputClosed());
+      listing.end(`Nobody can see a value at or below ${printable(path)}.`);
+      if (cursor !== null && left === 0) warn('the list was truncated at --limit; there may be more readers');
+    });
 }
 
 function entryOf(reader: Reader): ListEntry {

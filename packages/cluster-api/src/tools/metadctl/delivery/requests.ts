@@ -3,12 +3,7 @@ import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal'
 import { type Command, InvalidArgumentError } from 'commander';
 import { ago, printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { OR_BY_VM, selectHost } from '../hosts/find-host.ts';
 import { suggestHosts } from './suggest-hosts.ts';
@@ -25,7 +20,7 @@ const LIMITS = { standard: 50, max: 500 };
  * `requests`: shows the request log, in which each node keeps the latest requests of guests to its metadata port.
  * `client.audience` is the part of the API that queries this log, and has nothing to do with JWTs.
  */
-export function requestsCommand(options: ProgramOptions): Command {
+export function requestsCommand(): Command {
   return manageCommand(
     'requests',
     'Show the latest metadata request for each client address and path, collected from all nodes.',
@@ -44,7 +39,7 @@ export function requestsCommand(options: ProgramOptions): Command {
       if (text !== undefined && flags.unknown)
         throw new CommandError('pass either a host or --unknown', EXIT.usage);
       if (text === '') throw new CommandError('the name of the host is empty', EXIT.usage);
-      return withClient(command, options, async (session) => {
+      return withClient(command, async (session) => {
         const found = await readRequests(text, flags, session);
         const { silent: unreachable, truncated } = found;
         const requests = flags.unknown ? byAddress(found.requests) : found.requests;

@@ -6,12 +6,7 @@ import { ago, plural, printable } from '../../shared/text.ts';
 import { parseVersion } from '../data/history.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
@@ -64,7 +59,7 @@ With -o json, "outcome" is "passed", "failed", "superseded" or "timed out".
 Without --wait, it is "pending" instead of "timed out".`;
 
 /** `rollout`: shows which hosts were sent the changes of a version, and can wait until all were. */
-export function rolloutCommand(options: ProgramOptions): Command {
+export function rolloutCommand(): Command {
   return manageCommand(
     'rollout',
     'Show which hosts have been sent the changes of a write, and which have not.',
@@ -119,7 +114,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
     .action((version: number, flags: RolloutFlags, command: Command) => {
       const claimed = flags.state?.find((state) => CLAIMED_STATES.includes(state));
       if (claimed && !flags.applied) throw new CommandError(`--state ${claimed} needs --applied`, EXIT.usage);
-      return withClient(command, options, async (session) => {
+      return withClient(command, async (session) => {
         const rollout = await follow(version, flags, session).finally(hideProgress);
         warnOfUnreachable(rollout.silent, session);
         for (const line of warningsOn(rollout, flags)) session.warn(line);

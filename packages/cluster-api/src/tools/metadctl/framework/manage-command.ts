@@ -20,7 +20,7 @@ import {
 } from './same-cluster-check.ts';
 
 // The base of every command that talks to a node's manage port. `manageCommand` declares the connection options, and
-// `withClient` turns them into a `ManageSession`: a client and the functions for output.
+// its action gets them as a `ManageSession`: a client and the functions for output.
 
 /** What the commands need from the process. main.ts passes the real streams and signals, and tests pass their own. */
 export interface ProgramOptions {
@@ -89,9 +89,31 @@ const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 const NO_CLUSTER_CHOSEN =
   'That is the default address, because no context or --endpoints is set. Run metadctl on the machine where you ran init or setup, and as the same user, or see metadctl context add.';
 
+/** The root command. It gives its subcommands access to the process. */
+export class Program extends Command {
+  readonly programOptions: ProgramOptions;
+
+  constructor(options: ProgramOptions) {
+    super('metadctl');
+    this.programOptions = options;
+  }
+}
+
+export class ManageCommand extends Command {
+  /** Like `action`, but `act` gets a session before the arguments and flags. */
+  sessionAction<Args extends unknown[]>(act: (session: ManageSession, ...args: Args) => Promise<void>): this {
+    return this.action((...args) => withClient(this, (session) => act(session, ...(args as Args))));
+  }
+}
+
+function programOptionsOf(command: Command | null): ProgramOptions {
+  if (command === null) throw new Error('bug: a command runs outside the program');
+  return command instanceof Program ? command.programOptions : programOptionsOf(command.parent);
+}
+
 /** Creates a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
-export function manageCommand(name: string, description: string): Command {
-  return addConnectionOptions(new Command(name).description(description))
+export function manageCommand(name: string, description: string): ManageCommand {
+  return addConnectionOptions(new ManageCommand(name).description(description))
     .addOption(
       option(
         '--context <name>',
@@ -101,7 +123,7 @@ export function manageCommand(name: string, description: string): Command {
     .addOption(outputOption());
 }
 
-export function addConnectionOptions(command: Command): Command {
+export function addConnectionOptions<C extends Command>(command: C): C {
   return command
     .addOption(
       option(
@@ -143,7 +165,6 @@ function option(flags: string, help: string): Option {
  */
 export async function withClient<T>(
   command: Command,
-  options: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
   { isOffline = false } = {},
 ): Promise<T> {
@@ -156,8 +177,11 @@ export async function withClient<T>(
     return await act(session);
   };
   try {
-    return await withConnection({ ...flags, output }, options, checkAndAct, (error, hasSentWrite) =>
-      failureAdvice(command, error, hasSentWrite),
+    return await withConnection(
+      { ...flags, output },
+      programOptionsOf(command),
+      checkAndAct,
+      (error, hasSentWrite) => failureAdvice(command, error, hasSentWrite),
     );
   } catch (error) {
     const isGuess =

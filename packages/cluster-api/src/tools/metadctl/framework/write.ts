@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
-import type { Command } from 'commander';
 import type { Difference } from '../../shared/differences.ts';
 import { warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
 import { unplannedDifferences } from '../../shared/previews.ts';
@@ -10,7 +9,7 @@ import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { formatDifferences, printedChanges } from './format-differences.ts';
-import { type ManageSession, manageCommand } from './manage-command.ts';
+import { type ManageCommand, type ManageSession, manageCommand } from './manage-command.ts';
 import { awaitPreview } from './preview.ts';
 import { effectLines, formatReachReport, type ReachReport, reachReportOf } from './reach.ts';
 
@@ -72,7 +71,7 @@ const CHANGED_MEANWHILE =
   'somebody else has changed the same data in the meantime, so nothing was written; run the command again';
 
 /** Creates a command for the manage port that has `--dry-run` and `--yes`. */
-export function writeCommand(name: string, description: string): Command {
+export function writeCommand(name: string, description: string): ManageCommand {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the changes without applying them')
     .option('--yes', 'Do not ask for confirmation');

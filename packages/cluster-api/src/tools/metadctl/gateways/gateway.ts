@@ -11,13 +11,7 @@ import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm, hasTerminal } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  connectionFlagsOf,
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { connectionFlagsOf, type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import {
   type AddedGateway,
   addGateway,
@@ -59,16 +53,16 @@ const NAME = [
 ] as const;
 
 /** `gateway`: the keys with which hypervisors request metadata for their VMs, and the condition of each gateway. */
-export function gatewayCommand(options: ProgramOptions): Command {
+export function gatewayCommand(): Command {
   return new Command('gateway')
     .description('Manage gateways: the proxies on hypervisors that forward metadata requests from VMs.')
-    .addCommand(addCommand(options))
-    .addCommand(assignCommand(options))
-    .addCommand(listCommand(options))
-    .addCommand(showCommand(options))
-    .addCommand(muteCommand('mute', options))
-    .addCommand(muteCommand('unmute', options))
-    .addCommand(removeCommand(options));
+    .addCommand(addCommand())
+    .addCommand(assignCommand())
+    .addCommand(listCommand())
+    .addCommand(showCommand())
+    .addCommand(muteCommand('mute'))
+    .addCommand(muteCommand('unmute'))
+    .addCommand(removeCommand());
 }
 
 const ADD_EXAMPLE = `
@@ -81,7 +75,7 @@ With --managed-bridges, metadctl gateway assign adds networks later, without a n
 To change the key or the file's own networks, add the gateway again and install the new file. Then run
 metadctl gateway remove hv1 --keep-newest.`;
 
-function addCommand(options: ProgramOptions): Command {
+function addCommand(): Command {
   return manageCommand(
     'add',
     'Create a configuration file with a new key for a gateway (the metadata proxy on a hypervisor). ' +
@@ -123,38 +117,36 @@ function addCommand(options: ProgramOptions): Command {
       "When the gateway's key expires: a date such as 2027-01-31, or a duration from now such as 90d. Default: never",
     )
     .addHelpText('after', ADD_EXAMPLE)
-    .action((name: string, flags: AddFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        if (!flags.network && !flags.managed_bridges)
-          throw new CommandError('pass --network, --managed-bridges, or both', EXIT.usage);
-        const { endpoints, ca } = connectionFlagsOf(command);
-        const nodes = readNodes(flags.nodes ?? endpoints);
-        const prefer = flags.prefer === undefined ? [] : readNodes(flags.prefer);
-        const plan = {
-          name,
-          networks: flags.network ?? [],
-          managedBridges: flags.managed_bridges,
-          nodes: nodes.map(({ origin }) => origin),
-          prefer: prefer.map(({ origin }) => origin),
-          hasFixedNodes: flags.fixed_nodes,
-          ca: ca === undefined ? null : certificatesIn(ca).join('\n'),
-          file: flags.out ?? `${name}.gateway.yaml`,
-          expires: flags.expires,
-        };
-        const isAlone = flags.fixed_nodes && new Set([...plan.nodes, ...plan.prefer]).size === 1;
-        if (flags.nodes === undefined && nodes.every(isOnThisMachine))
-          session.warn(
-            'the gateway file lists only loopback addresses, so it works only on this machine; specify other addresses with --nodes',
-          );
-        else if (flags.nodes === undefined && isAlone && (await hasSeveralVoters(session)))
-          session.warn(
-            'the gateway file lists only one node, so the gateway has no failover; add the other nodes to "nodes" in that file',
-          );
-        const added = await addGateway(plan, session);
-        session.show(added, { table: () => describeAdded(added), value: () => added.file });
-        await warnOfLosses(added, session);
-      }),
-    );
+    .sessionAction(async (session, name: string, flags: AddFlags, command: Command) => {
+      if (!flags.network && !flags.managed_bridges)
+        throw new CommandError('pass --network, --managed-bridges, or both', EXIT.usage);
+      const { endpoints, ca } = connectionFlagsOf(command);
+      const nodes = readNodes(flags.nodes ?? endpoints);
+      const prefer = flags.prefer === undefined ? [] : readNodes(flags.prefer);
+      const plan = {
+        name,
+        networks: flags.network ?? [],
+        managedBridges: flags.managed_bridges,
+        nodes: nodes.map(({ origin }) => origin),
+        prefer: prefer.map(({ origin }) => origin),
+        hasFixedNodes: flags.fixed_nodes,
+        ca: ca === undefined ? null : certificatesIn(ca).join('\n'),
+        file: flags.out ?? `${name}.gateway.yaml`,
+        expires: flags.expires,
+      };
+      const isAlone = flags.fixed_nodes && new Set([...plan.nodes, ...plan.prefer]).size === 1;
+      if (flags.nodes === undefined && nodes.every(isOnThisMachine))
+        session.warn(
+          'the gateway file lists only loopback addresses, so it works only on this machine; specify other addresses with --nodes',
+        );
+      else if (flags.nodes === undefined && isAlone && (await hasSeveralVoters(session)))
+        session.warn(
+          'the gateway file lists only one node, so the gateway has no failover; add the other nodes to "nodes" in that file',
+        );
+      const added = await addGateway(plan, session);
+      session.show(added, { table: () => describeAdded(added), value: () => added.file });
+      await warnOfLosses(added, session);
+    });
 }
 
 /** A new key inherits no flags. */
@@ -180,7 +172,7 @@ A gateway accepts networks only on the bridges that were passed to metadctl gate
   metadctl gateway assign hv9 --like hv1
   metadctl gateway assign hv1 hv2 --prefer https://10.0.0.6:9611`;
 
-function assignCommand(options: ProgramOptions): Command {
+function assignCommand(): Command {
   return manageCommand(
     'assign',
     'Change which networks gateways serve, or which nodes they try first. All changes are stored in one write.',
@@ -228,70 +220,64 @@ function assignCommand(options: ProgramOptions): Command {
         .implies({ wait: true }),
     )
     .addHelpText('after', ASSIGN_EXAMPLE)
-    .action((names: string[], flags: AssignFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { all = false, network: add, withdraw: remove, like, force, accept, wait } = flags;
-        if (all ? names.length > 0 : names.length === 0)
-          throw new CommandError('either name the gateways, or pass --all', EXIT.usage);
-        const prefer = flags.prefer === undefined ? undefined : readPreferred(flags.prefer);
-        if (!(add || remove || like || prefer || accept || wait))
-          throw new CommandError(
-            'pass --network, --like, --withdraw, --prefer, --accept or --wait',
-            EXIT.usage,
-          );
-        const change = { gateways: all ? ('all' as const) : names, add, remove, like, prefer, force, accept };
-        await assignGateways(
-          { ...change, dryRun: flags.dry_run },
-          { waitMs: wait ? flags.timeout : null, yes: flags.yes ?? false },
-          session,
+    .sessionAction(async (session, names: string[], flags: AssignFlags) => {
+      const { all = false, network: add, withdraw: remove, like, force, accept, wait } = flags;
+      if (all ? names.length > 0 : names.length === 0)
+        throw new CommandError('either name the gateways, or pass --all', EXIT.usage);
+      const prefer = flags.prefer === undefined ? undefined : readPreferred(flags.prefer);
+      if (!(add || remove || like || prefer || accept || wait))
+        throw new CommandError(
+          'pass --network, --like, --withdraw, --prefer, --accept or --wait',
+          EXIT.usage,
         );
-      }),
-    );
+      const change = { gateways: all ? ('all' as const) : names, add, remove, like, prefer, force, accept };
+      await assignGateways(
+        { ...change, dryRun: flags.dry_run },
+        { waitMs: wait ? flags.timeout : null, yes: flags.yes ?? false },
+        session,
+      );
+    });
 }
 
 function readPreferred(list: string): string[] {
   return list === 'none' ? [] : readNodes(list).map(({ origin }) => origin);
 }
 
-function listCommand(options: ProgramOptions): Command {
+function listCommand(): Command {
   return manageCommand(
     'list',
     'List the gateways and their status. A gateway with several keys has one row for each key.',
-  ).action((_: unknown, command: Command) => withClient(command, options, listGateways));
+  ).sessionAction(listGateways);
 }
 
-function showCommand(options: ProgramOptions): Command {
+function showCommand(): Command {
   return manageCommand(
     'show',
     'Show the status of a gateway, and of each VM network interface on its hypervisor.',
   )
     .argument(...NAME)
-    .action((name: string, _: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const gateway = await session.client.gateways.show(name, { signal: session.signal });
-        session.show(gateway, { table: () => formatGateway(gateway), value: () => gateway.state });
-      }),
-    );
+    .sessionAction(async (session, name: string) => {
+      const gateway = await session.client.gateways.show(name, { signal: session.signal });
+      session.show(gateway, { table: () => formatGateway(gateway), value: () => gateway.state });
+    });
 }
 
-function muteCommand(word: 'mute' | 'unmute', options: ProgramOptions): Command {
+function muteCommand(word: 'mute' | 'unmute'): Command {
   const off = word === 'mute';
   const help = off
     ? 'Mark a gateway as intentionally off, so that health checks do not warn that it is unreachable.'
     : 'Clear the mark set by gateway mute, so that health checks cover the gateway again.';
   const mark = manageCommand(word, help);
-  return mark.argument(...NAME).action((name: string, _: unknown, command: Command) =>
-    withClient(command, options, async (session) => {
-      await session.client.gateways.setOff(name, off, { signal: session.signal });
-      const text = off
-        ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared when you run "metadctl gateway unmute ${name}", when the gateway next starts, or when it contacts the cluster more than an hour from now`
-        : `the gateway ${name} is not marked as off; metadctl check health shows a warning if it stops reporting`;
-      session.show({ name, off }, { table: () => text, value: () => name });
-    }),
-  );
+  return mark.argument(...NAME).sessionAction(async (session, name: string) => {
+    await session.client.gateways.setOff(name, off, { signal: session.signal });
+    const text = off
+      ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared when you run "metadctl gateway unmute ${name}", when the gateway next starts, or when it contacts the cluster more than an hour from now`
+      : `the gateway ${name} is not marked as off; metadctl check health shows a warning if it stops reporting`;
+    session.show({ name, off }, { table: () => text, value: () => name });
+  });
 }
 
-function removeCommand(options: ProgramOptions): Command {
+function removeCommand(): Command {
   return manageCommand('remove', 'Revoke all keys of a gateway, and close its open requests.')
     .argument(...NAME)
     .option(
@@ -299,18 +285,17 @@ function removeCommand(options: ProgramOptions): Command {
       "Keep the gateway's newest key and revoke only its older keys, to finish a key rotation",
     )
     .option('--yes', 'Do not ask for confirmation, even if running VMs would lose access to metadata')
-    .action(
-      (name: string, { keep_newest: keeps, yes }: { keep_newest?: true; yes?: true }, command: Command) =>
-        withClient(command, options, async (session) => {
-          const { client, signal, show } = session;
-          if (hasTerminal() && !yes) await confirmRevocation(name, keeps ?? false, session);
-          const { warnings = [] } = await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
-          for (const warning of warnings) session.warn(printable(warning));
-          const text = keeps
-            ? await describeKept(name, session)
-            : `removed the gateway ${name}; the VMs behind it get no more metadata`;
-          show({ name }, { table: () => text, value: () => name });
-        }),
+    .sessionAction(
+      async (session, name: string, { keep_newest: keeps, yes }: { keep_newest?: true; yes?: true }) => {
+        const { client, signal, show } = session;
+        if (hasTerminal() && !yes) await confirmRevocation(name, keeps ?? false, session);
+        const { warnings = [] } = await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
+        for (const warning of warnings) session.warn(printable(warning));
+        const text = keeps
+          ? await describeKept(name, session)
+          : `removed the gateway ${name}; the VMs behind it get no more metadata`;
+        show({ name }, { table: () => text, value: () => name });
+      },
     );
 }
 

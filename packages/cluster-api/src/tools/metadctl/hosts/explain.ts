@@ -14,12 +14,7 @@ import { type Grant, grantOf, isEmpty, targetsOf } from '../../shared/grant.ts';
 import { type AddressGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, OR_BY_VM, type SelectedHost, selectHost } from './find-host.ts';
 import { filesWithOrigins } from './profiles.ts';
@@ -29,7 +24,7 @@ import { filesWithOrigins } from './profiles.ts';
 // does not let the address read the value.
 
 /** `explain`: what a host sees, and why. */
-export function explainCommand(options: ProgramOptions): Command {
+export function explainCommand(): Command {
   return manageCommand(
     'explain',
     'Show which paths a host can read, and which access rule or /self mapping decides each path.',
@@ -39,21 +34,19 @@ export function explainCommand(options: ProgramOptions): Command {
       '[path]',
       'Path to explain, as the host would request it, such as /self/node. Default: all paths that the host may read',
     )
-    .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { host, addressGrants } = expectAddress(await selectHost(name, session, OR_BY_VM));
-        const views: ClientView[] = [];
-        for (const one of addressGrants) views.push(await readView(host, one, path, session));
-        if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
-        session.show(
-          views.flatMap(({ explanations }) => explanations),
-          {
-            table: () => views.map(formatView).join('\n\n'),
-            value: () => views.flatMap(visiblePaths).join('\n'),
-          },
-        );
-      }),
-    );
+    .sessionAction(async (session, name: string, path: string | undefined) => {
+      const { host, addressGrants } = expectAddress(await selectHost(name, session, OR_BY_VM));
+      const views: ClientView[] = [];
+      for (const one of addressGrants) views.push(await readView(host, one, path, session));
+      if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
+      session.show(
+        views.flatMap(({ explanations }) => explanations),
+        {
+          table: () => views.map(formatView).join('\n\n'),
+          value: () => views.flatMap(visiblePaths).join('\n'),
+        },
+      );
+    });
 }
 
 /**

@@ -17,7 +17,7 @@ export const REMOVE_RULE = [
  */
 export const EXPOSE = ['--expose', 'Allow a machine to read a host or a profile of another tenant'] as const;
 
-export function addGrantOptions(command: Command): Command {
+export function addGrantOptions<C extends Command>(command: C): C {
   return command
     .option(
       '--path <key=path>',

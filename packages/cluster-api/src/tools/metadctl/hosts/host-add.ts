@@ -9,7 +9,7 @@ import { printable } from '../../shared/text.ts';
 import { collect, parseAddress, parseHostName } from '../framework/argument-parsers.ts';
 import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBoot, withoutSeedKey } from './cloud-init.ts';
 import { describeLabel, readHost } from './find-host.ts';
@@ -32,7 +32,7 @@ interface Addition {
 }
 
 /** `host add`: creates a host (the cluster's record of a machine), or gives a host further addresses. */
-export function addCommand(options: ProgramOptions): Command {
+export function addCommand(): Command {
   const add = writeCommand('add', 'Register a machine as a host, or add addresses to an existing host.')
     .argument(
       '<name>',
@@ -53,7 +53,7 @@ export function addCommand(options: ProgramOptions): Command {
         );
       const files = readFlaggedBootFiles(flags.cloud_init);
       const addition = { name, addresses, flags, files };
-      return withClient(command, options, (session) =>
+      return withClient(command, (session) =>
         writeRetrying(() => planAddition(addition, session), flags, session),
       );
     },

@@ -6,12 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageCommand, type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { awaitPreview } from '../framework/preview.ts';
 import { formatReachReport, reachReportOf } from '../framework/reach.ts';
 import { describeLabel } from './find-host.ts';
@@ -26,7 +21,7 @@ import { REPORT_COMMANDS } from './host-reports.ts';
 import { showCommand } from './host-show.ts';
 
 /** `host`: manages hosts, the cluster's records of the machines that read metadata. */
-export function hostCommand(options: ProgramOptions): Command {
+export function hostCommand(): Command {
   const host = new Command('host')
     .description('Manage hosts: the registered machines, usually VMs, that read metadata.')
     .helpCommand(false);
@@ -43,7 +38,7 @@ export function hostCommand(options: ProgramOptions): Command {
     releaseCommand,
     ...REPORT_COMMANDS,
   ])
-    host.addCommand(make(options));
+    host.addCommand(make());
   return host;
 }
 
@@ -55,7 +50,7 @@ interface AddressFlags {
   readonly dry_run?: true;
 }
 
-function addressCommand(name: string, description: string): Command {
+function addressCommand(name: string, description: string): ManageCommand {
   return manageCommand(name, description)
     .argument('<host>', 'Name of the host')
     .argument(
@@ -66,37 +61,32 @@ function addressCommand(name: string, description: string): Command {
     .option('--dry_run', 'Show the changes without applying them');
 }
 
-function bindCommand(options: ProgramOptions): Command {
+function bindCommand(): Command {
   return addressCommand(
     'bind',
     'Assign an address to a host, typically from a DHCP server\'s hook script. Requires only the "addresses" scope.',
   )
     .option(...TAKE_OVER)
-    .action((name: string, address: string, flags: AddressFlags, command: Command) =>
-      withClient(command, options, (session) => {
-        const takeOver = flags.take_over ?? false;
-        if (flags.dry_run)
-          return dryRun(name, { put: targetFor(name, address), value: { takeOver } }, session);
-        const binding = session.client.hosts.bind(name, address, {
-          takeOver: flags.take_over,
-          signal: session.signal,
-        });
-        return report(name, binding, `${printable(name)} has ${address}.`, session);
-      }),
-    );
+    .sessionAction((session, name: string, address: string, flags: AddressFlags) => {
+      const takeOver = flags.take_over ?? false;
+      if (flags.dry_run) return dryRun(name, { put: targetFor(name, address), value: { takeOver } }, session);
+      const binding = session.client.hosts.bind(name, address, {
+        takeOver: flags.take_over,
+        signal: session.signal,
+      });
+      return report(name, binding, `${printable(name)} has ${address}.`, session);
+    });
 }
 
-function releaseCommand(options: ProgramOptions): Command {
+function releaseCommand(): Command {
   return addressCommand(
     'release',
     'Remove an address from a host, if the host still has that address. The host itself is kept.',
-  ).action((name: string, address: string, flags: AddressFlags, command: Command) =>
-    withClient(command, options, (session) => {
-      if (flags.dry_run) return dryRun(name, { delete: targetFor(name, address) }, session);
-      const release = session.client.hosts.release(name, address, { signal: session.signal });
-      return report(name, release, `${printable(name)} does not have ${address} now.`, session);
-    }),
-  );
+  ).sessionAction((session, name: string, address: string, flags: AddressFlags) => {
+    if (flags.dry_run) return dryRun(name, { delete: targetFor(name, address) }, session);
+    const release = session.client.hosts.release(name, address, { signal: session.signal });
+    return report(name, release, `${printable(name)} does not have ${address} now.`, session);
+  });
 }
 
 function targetFor(name: string, address: string): string {

@@ -8,7 +8,7 @@ import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
 import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { changedValuesAdder } from './changed-values.ts';
 import { planBoot, withoutSeedKey } from './cloud-init.ts';
@@ -52,7 +52,7 @@ Up to 1,000 hosts change in one write, after a confirmation prompt.
   metadctl host edit --prefix web- --cloud-init web.yaml`;
 
 /** `host edit`: changes all addresses of some hosts, or those that the arguments name. */
-export function editCommand(options: ProgramOptions): Command {
+export function editCommand(): Command {
   const edit = writeCommand(
     'edit',
     'Change the settings, access rules or cloud-init files of one or more hosts.',
@@ -98,7 +98,7 @@ export function editCommand(options: ProgramOptions): Command {
         );
       const only = texts.length === 1 ? texts[0] : undefined;
       if (only === undefined) expectShareable(flags, files);
-      return withClient(command, options, async (session) => {
+      return withClient(command, async (session) => {
         await readProfiles(flags.profile, session);
         const isReviewed = flags.dry_run || (only === undefined && !flags.yes);
         const addValues = isReviewed ? changedValuesAdder(flags, session) : null;

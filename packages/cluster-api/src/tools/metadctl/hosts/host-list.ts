@@ -11,12 +11,7 @@ import { plural, printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfileName } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { Listing, parseLimit } from '../framework/listing.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
 import { documentsOf } from './host-show.ts';
 import { readExistingProfile } from './profiles.ts';
@@ -56,7 +51,7 @@ const MAX_PAGE_HOSTS = 1000;
  * `host list`: prints page after page, so its memory does not grow with the number of hosts. Only `--column` and
  * `--format ansible` keep something of every host.
  */
-export function listCommand(options: ProgramOptions): Command {
+export function listCommand(): Command {
   return manageCommand(
     'list',
     'List the hosts by name, followed by configured addresses that belong to no host.',
@@ -103,9 +98,7 @@ export function listCommand(options: ProgramOptions): Command {
       "With --format csv or ansible, also print each host's value at /nodes/NAME/KEY (repeatable)",
       collect((key) => canonicalPath(key).slice(1)),
     )
-    .action((flags: ListFlags, command: Command) =>
-      withClient(command, options, (session) => listHosts(flags, session)),
-    );
+    .sessionAction((session, flags: ListFlags) => listHosts(flags, session));
 }
 
 async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {

@@ -6,7 +6,7 @@ import { plural, printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
 
@@ -18,7 +18,7 @@ interface PruneFlags extends WriteFlags {
 const MAX_PRUNED = 999;
 
 /** `host prune`: removes the enrolled hosts whose VM is gone. */
-export function pruneCommand(options: ProgramOptions): Command {
+export function pruneCommand(): Command {
   return writeCommand(
     'prune',
     'Remove automatically registered (enrolled) hosts whose VM no longer exists, and delete their data.',
@@ -28,9 +28,7 @@ export function pruneCommand(options: ProgramOptions): Command {
       'Remove only hosts that were automatically registered in this network',
       parseNetwork,
     )
-    .action((flags: PruneFlags, command: Command) =>
-      withClient(command, options, (session) => prune(flags, session)),
-    );
+    .sessionAction((session, flags: PruneFlags) => prune(flags, session));
 }
 
 async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {

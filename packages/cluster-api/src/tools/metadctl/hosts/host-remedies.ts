@@ -6,44 +6,37 @@ import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { collect, parseAddress } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { HOST_ARGUMENT, readCondition, readOwner, selectExistingHost } from './find-host.ts';
 
 // The commands that give a running VM a host: a new one, or the one that it had.
 
-export function enrollCommand(options: ProgramOptions): Command {
+export function enrollCommand(): Command {
   return manageCommand(
     'enroll',
     'Register a running VM that has no host record, for example after a restore.',
   )
     .argument('<nic>', "MAC address and network of one of the VM's NICs, as MAC@NETWORK", parseNic)
-    .action((nic: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { version, warnings = [] } = await session.client.hosts
-          .enroll(nic, { signal: session.signal })
-          .catch((error: unknown) => {
-            throw error instanceof Error && statusOf(error) === 409
-              ? new CommandError(printable(error.message), EXIT.conflict)
-              : error;
-          });
-        warnings.forEach(session.warn);
-        const { name = '', profiles = [] } = (await readOwner(nic, session)).record ?? {};
-        const text = `${nic} is enrolled as the host ${name}, with the profiles: ${profiles.join(', ') || 'none'}.`;
-        session.show(
-          { version, name, profiles },
-          { table: () => printable(text), value: () => printable(name) },
-        );
-      }),
-    );
+    .sessionAction(async (session, nic: string) => {
+      const { version, warnings = [] } = await session.client.hosts
+        .enroll(nic, { signal: session.signal })
+        .catch((error: unknown) => {
+          throw error instanceof Error && statusOf(error) === 409
+            ? new CommandError(printable(error.message), EXIT.conflict)
+            : error;
+        });
+      warnings.forEach(session.warn);
+      const { name = '', profiles = [] } = (await readOwner(nic, session)).record ?? {};
+      const text = `${nic} is enrolled as the host ${name}, with the profiles: ${profiles.join(', ') || 'none'}.`;
+      session.show(
+        { version, name, profiles },
+        { table: () => printable(text), value: () => printable(name) },
+      );
+    });
 }
 
-export function reattachCommand(options: ProgramOptions): Command {
+export function reattachCommand(): Command {
   return writeCommand(
     'reattach',
     "Link an automatically registered host to its VM again after the VM's MAC address or UUID has changed.",
@@ -55,10 +48,8 @@ export function reattachCommand(options: ProgramOptions): Command {
       "Current MAC addresses of the VM, each as MAC@NETWORK. These addresses replace the host's stored MAC addresses",
       collect(parseNic),
     )
-    .action((text: string, uuid: string, nics: string[], flags: WriteFlags, command: Command) =>
-      withClient(command, options, (session) =>
-        writeRetrying(() => planReattach(text, { uuid, nics }, session), flags, session),
-      ),
+    .sessionAction((session, text: string, uuid: string, nics: string[], flags: WriteFlags) =>
+      writeRetrying(() => planReattach(text, { uuid, nics }, session), flags, session),
     );
 }
 

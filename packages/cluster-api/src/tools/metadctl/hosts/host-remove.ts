@@ -7,7 +7,7 @@ import { planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
 import { leavesOf } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './find-host.ts';
@@ -19,20 +19,18 @@ interface RemoveFlags extends WriteFlags {
 const MAX_NAMED_READERS = 5;
 
 /** `host remove`: removes a host, or takes one of several addresses from it. */
-export function removeCommand(options: ProgramOptions): Command {
+export function removeCommand(): Command {
   return writeCommand(
     'remove',
     'Remove a host. If the host has several addresses and you specify one of them, only that address is removed.',
   )
     .argument(...HOST_ARGUMENT)
     .option('--data', "Also delete the host's data at /nodes/NAME")
-    .action((text: string, flags: RemoveFlags, command: Command) =>
-      withClient(command, options, (session) =>
-        writeRetrying(
-          async () => planOf(await selectExistingHost(text, session), flags, session),
-          flags,
-          session,
-        ),
+    .sessionAction((session, text: string, flags: RemoveFlags) =>
+      writeRetrying(
+        async () => planOf(await selectExistingHost(text, session), flags, session),
+        flags,
+        session,
       ),
     );
 }

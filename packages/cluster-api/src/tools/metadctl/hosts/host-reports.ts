@@ -8,12 +8,7 @@ import { printable } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { HOST_ARGUMENT, OR_BY_VM, selectExistingHost, UnknownName } from './find-host.ts';
@@ -23,7 +18,7 @@ const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 /** The `host` commands for reports: the SSH host keys and the Windows password that a guest posts after its boot. */
 export const REPORT_COMMANDS = [waitCommand, reportCommand, knownHostsCommand, passwordCommand, resetCommand];
 
-function waitCommand(options: ProgramOptions): Command {
+function waitCommand(): Command {
   return manageCommand('wait', 'Wait until a host reports to the cluster that it has booted.')
     .argument(...HOST_ARGUMENT)
     .option(
@@ -35,26 +30,24 @@ function waitCommand(options: ProgramOptions): Command {
         .argParser(flagParser(duration(WAIT_MS)))
         .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
     )
-    .action((text: string, flags: { password?: true; timeout: number }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const endsAt = performance.now() + flags.timeout;
-        const name = await awaitName(text, flags.timeout, session);
-        const part = flags.password ? 'password' : 'boot';
-        const findObstacle = (report: HostReport): string | null => {
-          if (report[part] !== null) return null;
-          if (!report.allowed) throw reportsOff(report);
-          return `${printable(name)} has not reported its ${part}`;
-        };
-        // One read may take as long as the whole wait, so that the command outlasts a lost quorum.
-        const read = () => readReport(name, session, Math.max(endsAt - performance.now(), LAST_READ_MS));
-        const report = await waitUntil(read, findObstacle, {
-          signal: session.signal,
-          patienceMs: endsAt - performance.now(),
-          giveUp: (obstacle) => new CommandError(`${obstacle} within ${formatMs(flags.timeout)}`),
-        });
-        showReport(report, session);
-      }),
-    );
+    .sessionAction(async (session, text: string, flags: { password?: true; timeout: number }) => {
+      const endsAt = performance.now() + flags.timeout;
+      const name = await awaitName(text, flags.timeout, session);
+      const part = flags.password ? 'password' : 'boot';
+      const findObstacle = (report: HostReport): string | null => {
+        if (report[part] !== null) return null;
+        if (!report.allowed) throw reportsOff(report);
+        return `${printable(name)} has not reported its ${part}`;
+      };
+      // One read may take as long as the whole wait, so that the command outlasts a lost quorum.
+      const read = () => readReport(name, session, Math.max(endsAt - performance.now(), LAST_READ_MS));
+      const report = await waitUntil(read, findObstacle, {
+        signal: session.signal,
+        patienceMs: endsAt - performance.now(),
+        giveUp: (obstacle) => new CommandError(`${obstacle} within ${formatMs(flags.timeout)}`),
+      });
+      showReport(report, session);
+    });
 }
 
 const LAST_READ_MS = 5000;
@@ -78,52 +71,46 @@ async function awaitName(text: string, patienceMs: number, session: ManageSessio
   );
 }
 
-function reportCommand(options: ProgramOptions): Command {
+function reportCommand(): Command {
   return manageCommand(
     'report',
     'Show what a host reported after booting, such as its hostname and SSH host key types.',
   )
     .argument(...HOST_ARGUMENT)
-    .action((text: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) =>
-        showReport(await readReport(await nameOf(text, session, OR_BY_VM), session), session),
-      ),
+    .sessionAction(async (session, text: string) =>
+      showReport(await readReport(await nameOf(text, session, OR_BY_VM), session), session),
     );
 }
 
-function passwordCommand(options: ProgramOptions): Command {
+function passwordCommand(): Command {
   return manageCommand('password', 'Print the encrypted Windows password of a host, in base64.')
     .argument(...HOST_ARGUMENT)
-    .action((text: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { name, password } = await readReport(await nameOf(text, session, OR_BY_VM), session);
-        if (password === null)
-          throw new CommandError(`${printable(name)} has not reported a password`, EXIT.notFound);
-        const print = () => printable(password.encrypted);
-        session.show(password, { table: print, value: print });
-      }),
-    );
+    .sessionAction(async (session, text: string) => {
+      const { name, password } = await readReport(await nameOf(text, session, OR_BY_VM), session);
+      if (password === null)
+        throw new CommandError(`${printable(name)} has not reported a password`, EXIT.notFound);
+      const print = () => printable(password.encrypted);
+      session.show(password, { table: print, value: print });
+    });
 }
 
-function resetCommand(options: ProgramOptions): Command {
+function resetCommand(): Command {
   return manageCommand(
     'reset-report',
     'Permanently delete the boot report (SSH host keys and password) of a host, so that the host can post a new report.',
   )
     .argument(...HOST_ARGUMENT)
-    .action((text: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const name = await nameOf(text, session);
-        await session.client.reports.delete(name, { signal: session.signal });
-        session.show(
-          { name },
-          { table: () => `${printable(name)} can report again.`, value: () => printable(name) },
-        );
-      }),
-    );
+    .sessionAction(async (session, text: string) => {
+      const name = await nameOf(text, session);
+      await session.client.reports.delete(name, { signal: session.signal });
+      session.show(
+        { name },
+        { table: () => `${printable(name)} can report again.`, value: () => printable(name) },
+      );
+    });
 }
 
-function knownHostsCommand(options: ProgramOptions): Command {
+function knownHostsCommand(): Command {
   return manageCommand(
     'known-hosts',
     'Print the SSH host keys that hosts reported after booting, in known_hosts format.',
@@ -138,27 +125,25 @@ function knownHostsCommand(options: ProgramOptions): Command {
         'Default: print hosts of any network, but only IP addresses in the default network',
       parseNetwork,
     )
-    .action((texts: string[], { network }: { network?: string }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const entries: KnownHost[] = [];
-        if (texts.length === 0)
-          for await (const report of session.client.reports.list({ signal: session.signal }))
-            entries.push(...knownHostsOf(report, network));
-        for (const text of texts) {
-          const found = knownHostsOf(await readReport(await nameOf(text, session), session), network);
-          if (found.length === 0)
-            throw new CommandError(
-              network === undefined
-                ? `${printable(text)} has no reported SSH host key`
-                : `${printable(text)} has no reported SSH host key in the network ${network}`,
-              EXIT.notFound,
-            );
-          entries.push(...found);
-        }
-        const print = () => entries.map(({ names, key }) => `${names.join()} ${printable(key)}`).join('\n');
-        session.show(entries, { table: print, value: print });
-      }),
-    );
+    .sessionAction(async (session, texts: string[], { network }: { network?: string }) => {
+      const entries: KnownHost[] = [];
+      if (texts.length === 0)
+        for await (const report of session.client.reports.list({ signal: session.signal }))
+          entries.push(...knownHostsOf(report, network));
+      for (const text of texts) {
+        const found = knownHostsOf(await readReport(await nameOf(text, session), session), network);
+        if (found.length === 0)
+          throw new CommandError(
+            network === undefined
+              ? `${printable(text)} has no reported SSH host key`
+              : `${printable(text)} has no reported SSH host key in the network ${network}`,
+            EXIT.notFound,
+          );
+        entries.push(...found);
+      }
+      const print = () => entries.map(({ names, key }) => `${names.join()} ${printable(key)}`).join('\n');
+      session.show(entries, { table: print, value: print });
+    });
 }
 
 interface KnownHost {

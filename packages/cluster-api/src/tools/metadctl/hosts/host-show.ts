@@ -11,12 +11,7 @@ import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { describeDrive, describeReboot, REBOOT_RISK } from '../../shared/reboots.ts';
 import { printable } from '../../shared/text.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, OR_BY_VM, readCondition, selectExistingHost } from './find-host.ts';
 import { formatGrant, shownGrant } from './grant-output.ts';
@@ -24,35 +19,33 @@ import { formatLastRequest, type LastRequest, readLastRequest } from './last-req
 import { filesWithOrigins } from './profiles.ts';
 
 /** `host show`: everything about one host. */
-export function showCommand(options: ProgramOptions): Command {
+export function showCommand(): Command {
   return manageCommand('show', "Show a host's addresses, /self mapping, access rules, IDs and settings.")
     .argument(...HOST_ARGUMENT)
-    .action((text: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { host: listed, addressGrants } = await selectExistingHost(text, session, OR_BY_VM);
-        const record = await withBootDetails(listed, session);
-        const condition = record && (await readCondition(record.name, session));
-        const host = { ...listed, record: condition ? { ...record, condition } : record };
-        const warnings = [...(host.record?.warnings ?? []), ...(host.record?.macWarnings ?? [])];
-        const [last, vm] = await Promise.all([readLastRequest(host, session), readVm(host, session)]);
-        const risk = vm?.reboot === 'at-risk' ? [`${REBOOT_RISK}; ${vm.remedy}`] : [];
-        const documents = documentsOf(host, addressGrants).map((one) => ({
-          ...one,
-          lastRequest: last.request,
-          ...(vm && { vm }),
-          ...(warnings.length > 0 && { warnings }),
-        }));
-        session.show(documents, {
-          table: () =>
-            [
-              formatHost(host, { last, vm }),
-              ...[...warnings, ...risk].map((one) => `warning: ${printable(one)}`),
-              ...(condition?.remedy ? ['', ...conditionLines(host.name ?? '', condition)] : []),
-            ].join('\n'),
-          value: () => addressGrants.map(({ address }) => address).join('\n'),
-        });
-      }),
-    );
+    .sessionAction(async (session, text: string) => {
+      const { host: listed, addressGrants } = await selectExistingHost(text, session, OR_BY_VM);
+      const record = await withBootDetails(listed, session);
+      const condition = record && (await readCondition(record.name, session));
+      const host = { ...listed, record: condition ? { ...record, condition } : record };
+      const warnings = [...(host.record?.warnings ?? []), ...(host.record?.macWarnings ?? [])];
+      const [last, vm] = await Promise.all([readLastRequest(host, session), readVm(host, session)]);
+      const risk = vm?.reboot === 'at-risk' ? [`${REBOOT_RISK}; ${vm.remedy}`] : [];
+      const documents = documentsOf(host, addressGrants).map((one) => ({
+        ...one,
+        lastRequest: last.request,
+        ...(vm && { vm }),
+        ...(warnings.length > 0 && { warnings }),
+      }));
+      session.show(documents, {
+        table: () =>
+          [
+            formatHost(host, { last, vm }),
+            ...[...warnings, ...risk].map((one) => `warning: ${printable(one)}`),
+            ...(condition?.remedy ? ['', ...conditionLines(host.name ?? '', condition)] : []),
+          ].join('\n'),
+        value: () => addressGrants.map(({ address }) => address).join('\n'),
+      });
+    });
 }
 
 /**

@@ -6,12 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { Listing } from '../framework/listing.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { type WriteFlags, writeCommand } from '../framework/write.ts';
 import { exportCommand, IDENTITY_OFF, verifyCommand } from './key-set-commands.ts';
@@ -26,15 +21,14 @@ const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
  * `identity`: manages identity tokens, the JWTs with which a guest proves to a verifier such as Vault which host it is.
  * The cluster is their OpenID issuer, and each voter signs with keys of its own.
  */
-export function identityCommand(options: ProgramOptions): Command {
+export function identityCommand(): Command {
   const identity = new Command('identity').description('Manage the signed identity tokens (JWTs) of hosts.');
   const commands = [setupCommand, showCommand, keysCommand, rotateCommand, withdrawCommand];
-  for (const make of [...commands, exportCommand, verifyCommand, disableCommand])
-    identity.addCommand(make(options));
+  for (const make of [...commands, exportCommand, verifyCommand, disableCommand]) identity.addCommand(make());
   return identity;
 }
 
-function setupCommand(options: ProgramOptions): Command {
+function setupCommand(): Command {
   return manageCommand(
     'setup',
     'Enable identity tokens (JWTs with which hosts prove their identity), or change their settings. ' +
@@ -62,39 +56,32 @@ function setupCommand(options: ProgramOptions): Command {
       'How long a signing key is used before it is replaced automatically. Default at the first setup: 30d',
       parseSeconds,
     )
-    .action((flags: Partial<Settings>, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal } = session;
-        const { settings: before } = await readState(session);
-        const {
-          issuer = before?.issuer,
-          algorithms = before?.algorithms,
-          lifetime = before?.lifetime,
-          rotation = before?.rotation,
-        } = flags;
-        if (issuer === undefined)
-          throw new CommandError(
-            '--issuer is required the first time that you run identity setup',
-            EXIT.usage,
-          );
-        const { warnings = [] } = await client.identity.put(
-          { issuer, algorithms, lifetime, rotation },
-          { signal },
-        );
-        for (const warning of warnings) session.warn(warning);
-        await waitForKeys(session);
-        showSettings((await readEnabled(session)).settings, session);
-      }),
-    );
+    .sessionAction(async (session, flags: Partial<Settings>) => {
+      const { client, signal } = session;
+      const { settings: before } = await readState(session);
+      const {
+        issuer = before?.issuer,
+        algorithms = before?.algorithms,
+        lifetime = before?.lifetime,
+        rotation = before?.rotation,
+      } = flags;
+      if (issuer === undefined)
+        throw new CommandError('--issuer is required the first time that you run identity setup', EXIT.usage);
+      const { warnings = [] } = await client.identity.put(
+        { issuer, algorithms, lifetime, rotation },
+        { signal },
+      );
+      for (const warning of warnings) session.warn(warning);
+      await waitForKeys(session);
+      showSettings((await readEnabled(session)).settings, session);
+    });
 }
 
-function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show the issuer URL and the other settings for identity tokens.').action(
-    (_: unknown, command: Command) =>
-      withClient(command, options, async (session) =>
-        showSettings((await readEnabled(session)).settings, session),
-      ),
-  );
+function showCommand(): Command {
+  return manageCommand(
+    'show',
+    'Show the issuer URL and the other settings for identity tokens.',
+  ).sessionAction(async (session) => showSettings((await readEnabled(session)).settings, session));
 }
 
 function showSettings(settings: Settings, { show }: ManageSession): void {
@@ -108,18 +95,16 @@ function showSettings(settings: Settings, { show }: ManageSession): void {
   show(settings, { table: () => formatTable(rows), value: () => issuer });
 }
 
-function keysCommand(options: ProgramOptions): Command {
+function keysCommand(): Command {
   return manageCommand(
     'keys',
     'List the public keys that verify identity tokens. Each voter has its own keys.',
-  ).action((_: unknown, command: Command) =>
-    withClient(command, options, async (session) => {
-      const { keys } = await readEnabled(session);
-      const listing = new Listing(session, HEADINGS);
-      listing.add(keys.map((key) => ({ document: key, cells: cellsOf(key), value: key.id })));
-      listing.end('No voter has published a signing key yet.');
-    }),
-  );
+  ).sessionAction(async (session) => {
+    const { keys } = await readEnabled(session);
+    const listing = new Listing(session, HEADINGS);
+    listing.add(keys.map((key) => ({ document: key, cells: cellsOf(key), value: key.id })));
+    listing.end('No voter has published a signing key yet.');
+  });
 }
 
 function cellsOf({ id, node, algorithm, state, published, signsUntil, expires }: ManagedKey): string[] {
@@ -127,7 +112,7 @@ function cellsOf({ id, node, algorithm, state, published, signsUntil, expires }:
   return [id, String(node), algorithm, state, ...times].map(printable);
 }
 
-function rotateCommand(options: ProgramOptions): Command {
+function rotateCommand(): Command {
   return manageCommand(
     'rotate',
     'Replace all keys that sign identity tokens. Tokens that were already issued stay valid.',
@@ -137,24 +122,22 @@ function rotateCommand(options: ProgramOptions): Command {
       'How long the current keys may continue to sign tokens before the new keys take over. Default: 1m',
       parseSeconds,
     )
-    .action(({ after = 60 }: { readonly after?: number }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { settings, keys } = await readEnabled(session);
-        const { version } = await session.client.identity.rotate({ after, signal: session.signal });
-        // A voter publishes its next key only `keyLeadTimeMs` before that key must sign. So the command waits for the new
-        // keys only if they are due at once.
-        if (after * 1000 <= keyLeadTimeMs({ rotationSeconds: settings.rotation }))
-          await waitForKeys(session, keys);
-        showDone(
-          version,
-          `The voters generate new keys, and start signing with them in ${formatSeconds(after)} at the latest.`,
-          session,
-        );
-      }),
-    );
+    .sessionAction(async (session, { after = 60 }: { readonly after?: number }) => {
+      const { settings, keys } = await readEnabled(session);
+      const { version } = await session.client.identity.rotate({ after, signal: session.signal });
+      // A voter publishes its next key only `keyLeadTimeMs` before that key must sign. So the command waits for the new
+      // keys only if they are due at once.
+      if (after * 1000 <= keyLeadTimeMs({ rotationSeconds: settings.rotation }))
+        await waitForKeys(session, keys);
+      showDone(
+        version,
+        `The voters generate new keys, and start signing with them in ${formatSeconds(after)} at the latest.`,
+        session,
+      );
+    });
 }
 
-function withdrawCommand(options: ProgramOptions): Command {
+function withdrawCommand(): Command {
   return writeCommand(
     'withdraw',
     'Revoke a signing key immediately. ' +
@@ -164,28 +147,26 @@ function withdrawCommand(options: ProgramOptions): Command {
       '<id>',
       'ID of the signing key, as shown by metadctl identity keys, or "all" to revoke every key',
     )
-    .action((id: string, flags: WriteFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { keys: all } = await readEnabled(session);
-        const keys = all.filter((key) => id === 'all' || key.id === id);
-        if (keys.length === 0 && id !== 'all')
-          throw new CommandError(
-            `there is no signing key ${printable(id)}; see metadctl identity keys`,
-            EXIT.notFound,
-          );
-        if (!(await mayWithdraw(keys, flags, session))) return;
-        const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
-        await waitForKeys(
-          session,
-          all.filter((key) => keys.some((withdrawn) => isNoReplacement(key, withdrawn))),
+    .sessionAction(async (session, id: string, flags: WriteFlags) => {
+      const { keys: all } = await readEnabled(session);
+      const keys = all.filter((key) => id === 'all' || key.id === id);
+      if (keys.length === 0 && id !== 'all')
+        throw new CommandError(
+          `there is no signing key ${printable(id)}; see metadctl identity keys`,
+          EXIT.notFound,
         );
-        showDone(
-          version,
-          'Revoked. Services that verify identity tokens may still accept the affected tokens until they fetch the key set again.',
-          session,
-        );
-      }),
-    );
+      if (!(await mayWithdraw(keys, flags, session))) return;
+      const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
+      await waitForKeys(
+        session,
+        all.filter((key) => keys.some((withdrawn) => isNoReplacement(key, withdrawn))),
+      );
+      showDone(
+        version,
+        'Revoked. Services that verify identity tokens may still accept the affected tokens until they fetch the key set again.',
+        session,
+      );
+    });
 }
 
 /**
@@ -200,17 +181,15 @@ function isNoReplacement(key: ManagedKey, withdrawn: ManagedKey): boolean {
   );
 }
 
-function disableCommand(options: ProgramOptions): Command {
+function disableCommand(): Command {
   return writeCommand(
     'disable',
     "Disable identity tokens, and revoke all signing keys. Each host's list of allowed token audiences is kept.",
-  ).action((flags: WriteFlags, command: Command) =>
-    withClient(command, options, async (session) => {
-      if (!(await mayWithdraw((await readState(session)).keys, flags, session))) return;
-      const { version } = await session.client.identity.delete({ signal: session.signal });
-      showDone(version, 'Identity is off.', session);
-    }),
-  );
+  ).sessionAction(async (session, flags: WriteFlags) => {
+    if (!(await mayWithdraw((await readState(session)).keys, flags, session))) return;
+    const { version } = await session.client.identity.delete({ signal: session.signal });
+    showDone(version, 'Identity is off.', session);
+  });
 }
 
 /** Shows the keys and asks the user, unless `--yes` is given. Returns false for a dry run. */

@@ -9,7 +9,7 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
 // `identity export` and `identity verify` use only the public OpenID configuration and key set (JWKS). So they need no
@@ -21,7 +21,7 @@ const MAX_TOKEN_FILE_BYTES = 1024 * 1024;
 const TIME_CLAIMS = ['iat', 'nbf', 'exp'];
 
 /** `identity export`: the files for a public web server. */
-export function exportCommand(options: ProgramOptions): Command {
+export function exportCommand(): Command {
   return manageCommand(
     'export',
     'Write the OpenID configuration and the public signing keys (JWKS) as static files for a web server.',
@@ -30,21 +30,19 @@ export function exportCommand(options: ProgramOptions): Command {
       '<folder>',
       'Folder to write the files to. Your web server must serve this folder at the issuer URL',
     )
-    .action((folder: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const keyFile = join(folder, KEY_SET_PATH);
-        const discovery = await session.client.identity.discovery({ signal: session.signal });
-        // Otherwise the web server would show the withdrawn keys for ever.
-        if (discovery === null && existsSync(keyFile)) {
-          publish(keyFile, { keys: [] });
-          session.warn(`removed all keys from ${printable(keyFile)}, because identity tokens are disabled`);
-        }
-        const { configuration, keySet } = enabled(discovery);
-        const files = [publish(keyFile, keySet), publish(join(folder, CONFIGURATION_PATH), configuration)];
-        const text = () => files.map(printable).join('\n');
-        session.show({ files }, { table: text, value: text });
-      }),
-    );
+    .sessionAction(async (session, folder: string) => {
+      const keyFile = join(folder, KEY_SET_PATH);
+      const discovery = await session.client.identity.discovery({ signal: session.signal });
+      // Otherwise the web server would show the withdrawn keys for ever.
+      if (discovery === null && existsSync(keyFile)) {
+        publish(keyFile, { keys: [] });
+        session.warn(`removed all keys from ${printable(keyFile)}, because identity tokens are disabled`);
+      }
+      const { configuration, keySet } = enabled(discovery);
+      const files = [publish(keyFile, keySet), publish(join(folder, CONFIGURATION_PATH), configuration)];
+      const text = () => files.map(printable).join('\n');
+      session.show({ files }, { table: text, value: text });
+    });
 }
 
 /** Replaces a file in one step, so that the server never shows a part of it. */
@@ -59,7 +57,7 @@ function publish(file: string, document: object): string {
 }
 
 /** `identity verify`: checks an identity token as a verifier would. */
-export function verifyCommand(options: ProgramOptions): Command {
+export function verifyCommand(): Command {
   return manageCommand(
     'verify',
     "Check the signature, issuer and validity period of an identity token (JWT), and show the token's claims.",
@@ -71,7 +69,7 @@ export function verifyCommand(options: ProgramOptions): Command {
     )
     .action((file: string, { audience }: { readonly audience?: string }, command: Command) => {
       const token = readUserText(file, MAX_TOKEN_FILE_BYTES).trim();
-      return withClient(command, options, async (session) => {
+      return withClient(command, async (session) => {
         const discovery = await session.client.identity.discovery({ signal: session.signal });
         const claims = await verify(token, enabled(discovery), audience);
         const rows = Object.entries(claims).map(([name, value]) =>

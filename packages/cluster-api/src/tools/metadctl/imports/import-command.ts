@@ -5,14 +5,14 @@ import { size } from '../../../common/values/values.ts';
 import { planCommand } from '../apply/apply-commands.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import { type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { withClient } from '../framework/manage-command.ts';
 import type { ImportFlags, Source } from './import.ts';
 
 /** `import`: copies the content of another store. Its code is loaded only when the command runs. */
-export function importCommand(options: ProgramOptions): Command {
+export function importCommand(): Command {
   const run = async (source: Source, flags: ImportFlags, command: Command): Promise<void> => {
     const { importFrom } = await import('./import.ts');
-    await withClient(command, options, (session) => importFrom(source, flags, session));
+    await withClient(command, (session) => importFrom(source, flags, session));
   };
   const metad = serverCommand(
     'metad',

@@ -15,12 +15,7 @@ import { COUNT } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { sessionOption } from '../hosts/host-flags.ts';
@@ -45,24 +40,22 @@ type SetFlags = WriteFlags & ProxyFlags & { readonly enroll?: readonly string[] 
  * `network`: manages the settings of networks. A network is a named address space, such as a tenant's: the same address
  * in two networks is two clients.
  */
-export function networkCommand(options: ProgramOptions): Command {
+export function networkCommand(): Command {
   const network = new Command('network').description(
     'Manage the settings of networks (named address spaces).',
   );
-  for (const make of [setCommand, listCommand, showCommand, removeCommand]) network.addCommand(make(options));
+  for (const make of [setCommand, listCommand, showCommand, removeCommand]) network.addCommand(make());
   return network;
 }
 
-function setCommand(options: ProgramOptions): Command {
+function setCommand(): Command {
   const set = writeCommand(
     'set',
     'Change the settings of a network (a named address space). Settings that you omit keep their values.',
   ).argument(...NETWORK);
   for (const [, setting] of NETWORK_SETTINGS) for (const option of optionsOf(setting)) set.addOption(option);
-  return set.action((name: string, flags: SetFlags, command: Command) =>
-    withClient(command, options, (session) =>
-      writeRetrying(() => planSettings(name, flags, session), flags, session),
-    ),
+  return set.sessionAction((session, name: string, flags: SetFlags) =>
+    writeRetrying(() => planSettings(name, flags, session), flags, session),
   );
 }
 
@@ -115,52 +108,46 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   };
 }
 
-function removeCommand(options: ProgramOptions): Command {
+function removeCommand(): Command {
   return writeCommand(
     'remove',
     'Remove the settings of a network. The hosts and IP ranges in the network are kept.',
   )
     .argument(...NETWORK)
-    .action((name: string, flags: WriteFlags, command: Command) =>
-      withClient(command, options, (session) => {
-        const plan = async (): Promise<SingleWrite> => {
-          const { settings, version } = await readNetwork(name, session);
-          if (settings === null) throw noSettings(name);
-          const condition = { onlyIf: { version }, signal: session.signal };
-          return {
-            differences: networkDifferences(name, settings, null),
-            send: () => session.client.networks.delete(name, condition),
-            preview: ({ reach }) => session.client.dryRun.network(name, null, { ...condition, reach }),
-          };
+    .sessionAction((session, name: string, flags: WriteFlags) => {
+      const plan = async (): Promise<SingleWrite> => {
+        const { settings, version } = await readNetwork(name, session);
+        if (settings === null) throw noSettings(name);
+        const condition = { onlyIf: { version }, signal: session.signal };
+        return {
+          differences: networkDifferences(name, settings, null),
+          send: () => session.client.networks.delete(name, condition),
+          preview: ({ reach }) => session.client.dryRun.network(name, null, { ...condition, reach }),
         };
-        return writeRetrying(plan, flags, session);
-      }),
-    );
+      };
+      return writeRetrying(plan, flags, session);
+    });
 }
 
-function listCommand(options: ProgramOptions): Command {
+function listCommand(): Command {
   return manageCommand('list', 'List the networks that have settings or hosts.')
     .option(
       '--all',
       'In json, yaml and value output, include networks that have hosts but no settings. Table output always includes these networks',
     )
-    .action((flags: { readonly all?: true }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const networks = new Map<string, ManagedNetwork>();
-        // Scripts pass the names to commands that need settings, so they get the others only on request.
-        if (flags.all || session.output === 'table')
-          for (const name of await networksWithHosts(session)) networks.set(name, { name });
-        for await (const one of session.client.networks.list({ signal: session.signal }))
-          networks.set(one.name, one);
-        const sorted = [...networks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-        const [headings = [], ...rows] = tableOf(sorted);
-        const listing = new Listing(session, headings);
-        listing.add(sorted.map((one, at) => ({ document: one, cells: rows[at] ?? [], value: one.name })));
-        listing.end(
-          'No network has settings or hosts. To configure a network, run metadctl network set NAME.',
-        );
-      }),
-    );
+    .sessionAction(async (session, flags: { readonly all?: true }) => {
+      const networks = new Map<string, ManagedNetwork>();
+      // Scripts pass the names to commands that need settings, so they get the others only on request.
+      if (flags.all || session.output === 'table')
+        for (const name of await networksWithHosts(session)) networks.set(name, { name });
+      for await (const one of session.client.networks.list({ signal: session.signal }))
+        networks.set(one.name, one);
+      const sorted = [...networks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+      const [headings = [], ...rows] = tableOf(sorted);
+      const listing = new Listing(session, headings);
+      listing.add(sorted.map((one, at) => ({ document: one, cells: rows[at] ?? [], value: one.name })));
+      listing.end('No network has settings or hosts. To configure a network, run metadctl network set NAME.');
+    });
 }
 
 async function networksWithHosts({ client, signal }: ManageSession): Promise<string[]> {
@@ -168,17 +155,15 @@ async function networksWithHosts({ client, signal }: ManageSession): Promise<str
   return networks.filter(({ hosts }) => hosts > 0).map(({ name }) => name);
 }
 
-function showCommand(options: ProgramOptions): Command {
+function showCommand(): Command {
   return manageCommand('show', 'Show the settings of a network.')
     .argument(...NETWORK)
-    .action((name: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { settings } = await readNetwork(name, session);
-        if (settings === null) throw noSettings(name);
-        const network = { name, ...settings };
-        session.show(network, { table: () => formatTable(tableOf([network])), value: () => name });
-      }),
-    );
+    .sessionAction(async (session, name: string) => {
+      const { settings } = await readNetwork(name, session);
+      if (settings === null) throw noSettings(name);
+      const network = { name, ...settings };
+      session.show(network, { table: () => formatTable(tableOf([network])), value: () => name });
+    });
 }
 
 async function readNetwork(

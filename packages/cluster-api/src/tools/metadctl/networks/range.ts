@@ -6,12 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { parseNetwork, parseRange } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageCommand, type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { addGrantOptions, expectRemovable, REMOVE_RULE } from '../hosts/grant-flags.ts';
 import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../hosts/grant-output.ts';
@@ -28,18 +23,16 @@ type RangeFlags = WriteFlags & GrantFlags;
  * `range`: one grant (a mapping with its access rules) for all addresses of a prefix that have no mapping or rules of
  * their own.
  */
-export function rangeCommand(options: ProgramOptions): Command {
+export function rangeCommand(): Command {
   // Completes a command that writes. `change` returns the range's new grant, or null to remove the range.
-  const writing = (command: Command, change: (range: Range, flags: RangeFlags) => Grant | null) =>
-    command.argument(...RANGE).action((range: string, flags: RangeFlags) =>
-      withClient(command, options, (session) => {
-        const plan = async () => {
-          const before = await readRange(range, session);
-          return planRange(before, change(before, flags));
-        };
-        return writeRetrying(plan, flags, session);
-      }),
-    );
+  const writing = (command: ManageCommand, change: (range: Range, flags: RangeFlags) => Grant | null) =>
+    command.argument(...RANGE).sessionAction((session, range: string, flags: RangeFlags) => {
+      const plan = async () => {
+        const before = await readRange(range, session);
+        return planRange(before, change(before, flags));
+      };
+      return writeRetrying(plan, flags, session);
+    });
   const replace = addGrantOptions(
     writeCommand(
       'replace',
@@ -60,8 +53,8 @@ export function rangeCommand(options: ProgramOptions): Command {
       'Manage IP ranges, which define what clients can read if they are not registered individually.',
     )
     .addCommand(writing(replace, (_, flags) => newGrant(flags)))
-    .addCommand(listCommand(options))
-    .addCommand(showCommand(options))
+    .addCommand(listCommand())
+    .addCommand(showCommand())
     .addCommand(
       writing(edit.option(...REMOVE_RULE), (range, flags) => {
         expectRemovable([expectGrant(range)], flags);
@@ -95,25 +88,23 @@ function expectGrant({ range, grant }: Range): Grant {
   throw new CommandError(`there is no range ${range}; metadctl range list shows all ranges`, EXIT.notFound);
 }
 
-function listCommand(options: ProgramOptions): Command {
+function listCommand(): Command {
   return manageCommand('list', 'List the IP ranges, with their /self mappings and access rules.')
     .option('--network <network>', 'List only the IP ranges in this network', parseNetwork)
-    .action(({ network }: { network?: string }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const listing = new Listing(session, ['RANGE', ...GRANT_HEADINGS]);
-        let cursor: string | null | undefined;
-        while (cursor !== null && !session.isOutputClosed()) {
-          const page = await session.client.ranges.page({ network, cursor, signal: session.signal });
-          listing.add(page.items.map((item) => entryOf(item.range, grantOf(item))));
-          cursor = page.cursor;
-        }
-        listing.end(
-          network === undefined
-            ? 'There are no ranges. To create a range, run metadctl range replace RANGE --path KEY=PATH.'
-            : `There are no ranges in the network ${network}. To list the ranges of all networks, omit --network.`,
-        );
-      }),
-    );
+    .sessionAction(async (session, { network }: { network?: string }) => {
+      const listing = new Listing(session, ['RANGE', ...GRANT_HEADINGS]);
+      let cursor: string | null | undefined;
+      while (cursor !== null && !session.isOutputClosed()) {
+        const page = await session.client.ranges.page({ network, cursor, signal: session.signal });
+        listing.add(page.items.map((item) => entryOf(item.range, grantOf(item))));
+        cursor = page.cursor;
+      }
+      listing.end(
+        network === undefined
+          ? 'There are no ranges. To create a range, run metadctl range replace RANGE --path KEY=PATH.'
+          : `There are no ranges in the network ${network}. To list the ranges of all networks, omit --network.`,
+      );
+    });
 }
 
 function entryOf(range: string, grant: Grant) {
@@ -124,16 +115,14 @@ function entryOf(range: string, grant: Grant) {
   };
 }
 
-function showCommand(options: ProgramOptions): Command {
+function showCommand(): Command {
   return manageCommand('show', 'Show the /self mapping and access rules of an IP range.')
     .argument(...RANGE)
-    .action((range: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const grant = expectGrant(await readRange(range, session));
-        session.show(entryOf(range, grant).document, {
-          table: () => [range, ...formatGrant(grant)].join('\n'),
-          value: () => range,
-        });
-      }),
-    );
+    .sessionAction(async (session, range: string) => {
+      const grant = expectGrant(await readRange(range, session));
+      session.show(entryOf(range, grant).document, {
+        table: () => [range, ...formatGrant(grant)].join('\n'),
+        value: () => range,
+      });
+    });
 }

@@ -15,12 +15,7 @@ import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { readDocument } from '../framework/document-file.ts';
 import { Listing } from '../framework/listing.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBootFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
@@ -49,15 +44,15 @@ Boot files take effect only at a VM's first boot. Hosts read the profile's data 
   metadctl host edit --prefix web- --profile base,web`;
 
 /** `profile`: manages the boot files and the data that many hosts share. */
-export function profileCommand(options: ProgramOptions): Command {
+export function profileCommand(): Command {
   const profile = new Command('profile').description(
     'Manage profiles: cloud-init files and data that hosts share.',
   );
-  for (const make of [setCommand, listCommand, showCommand, removeCommand]) profile.addCommand(make(options));
+  for (const make of [setCommand, listCommand, showCommand, removeCommand]) profile.addCommand(make());
   return profile;
 }
 
-function setCommand(options: ProgramOptions): Command {
+function setCommand(): Command {
   return writeCommand(
     'set',
     'Create or change a profile: cloud-init files and data that hosts share. Settings that you omit keep their values.',
@@ -87,7 +82,7 @@ function setCommand(options: ProgramOptions): Command {
       const data = flags.data === undefined ? null : readDocument(flags.data);
       if (typeof data?.tree === 'string')
         throw new CommandError('--data: expected a file with lines such as "key: value"', EXIT.usage);
-      return withClient(command, options, (session) =>
+      return withClient(command, (session) =>
         writeRetrying(() => planSet(name, { files, data, flags }, session), flags, session),
       );
     });
@@ -130,23 +125,21 @@ async function withData(
   return data.differences.length === 0 ? plan : joinPlans([plan, data]);
 }
 
-function removeCommand(options: ProgramOptions): Command {
+function removeCommand(): Command {
   return writeCommand(
     'remove',
     'Remove a profile and its cloud-init files. The profile must not be in use by any host or network.',
   )
     .argument(...PROFILE)
     .option('--data', "Also delete the profile's data at /profiles/NAME")
-    .action((name: string, flags: WriteFlags & { readonly data?: true }, command: Command) =>
-      withClient(command, options, (session) => {
-        const plan = async () => {
-          const { value: before, version } = await readExistingProfile(name, session);
-          const removal = planProfile({ name, before, version }, null);
-          return flags.data ? withData(removal, profilePathOf(name), new Map(), session) : removal;
-        };
-        return writeRetrying(plan, flags, session);
-      }),
-    );
+    .sessionAction((session, name: string, flags: WriteFlags & { readonly data?: true }) => {
+      const plan = async () => {
+        const { value: before, version } = await readExistingProfile(name, session);
+        const removal = planProfile({ name, before, version }, null);
+        return flags.data ? withData(removal, profilePathOf(name), new Map(), session) : removal;
+      };
+      return writeRetrying(plan, flags, session);
+    });
 }
 
 const HEADINGS = ['NAME', 'HOSTS', 'TENANT', 'BOOT FILES'];
@@ -155,19 +148,19 @@ function cellsOf({ name, hosts, tenant = '-', files, merge }: ManagedProfile): s
   return [name, String(hosts), tenant, (files.join(' ') || '-') + (merge ? ' (merge)' : '')].map(printable);
 }
 
-function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the profiles (cloud-init files and data that hosts share).').action(
-    (_flags: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const profiles = await allProfiles(session);
-        const listing = new Listing(session, HEADINGS);
-        listing.add(profiles.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
-        listing.end('There are no profiles. Create one with metadctl profile set NAME.');
-      }),
-  );
+function listCommand(): Command {
+  return manageCommand(
+    'list',
+    'List the profiles (cloud-init files and data that hosts share).',
+  ).sessionAction(async (session) => {
+    const profiles = await allProfiles(session);
+    const listing = new Listing(session, HEADINGS);
+    listing.add(profiles.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+    listing.end('There are no profiles. Create one with metadctl profile set NAME.');
+  });
 }
 
-function showCommand(options: ProgramOptions): Command {
+function showCommand(): Command {
   return manageCommand('show', 'Show a profile, or print one of its cloud-init files.')
     .argument(...PROFILE)
     .addOption(
@@ -176,24 +169,22 @@ function showCommand(options: ProgramOptions): Command {
         'Print this cloud-init file of the profile, exactly as it was stored',
       ).choices(BOOT_FILES),
     )
-    .action((name: string, { file }: { readonly file?: BootFile }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { value: profile } = await readExistingProfile(name, session);
-        if (file !== undefined) return printFile(name, file, session);
-        const networks = (await readNetworksIfAllowed(session)).filter((one) =>
-          enrollmentProfilesOf(one).includes(name),
-        );
-        const lines = [
-          formatTable([HEADINGS, cellsOf(profile)]),
-          `For its data, run metadctl get ${profilePathOf(name)}; for its hosts, metadctl host list --profile ${name}.`,
-          ...networks.map(
-            (one) => `The network ${one.name} enrolls (automatically registers) VMs with this profile.`,
-          ),
-          ...(profile.warnings ?? []).map((one) => `warning: ${printable(one)}`),
-        ];
-        session.show(profile, { table: () => lines.join('\n'), value: () => name });
-      }),
-    );
+    .sessionAction(async (session, name: string, { file }: { readonly file?: BootFile }) => {
+      const { value: profile } = await readExistingProfile(name, session);
+      if (file !== undefined) return printFile(name, file, session);
+      const networks = (await readNetworksIfAllowed(session)).filter((one) =>
+        enrollmentProfilesOf(one).includes(name),
+      );
+      const lines = [
+        formatTable([HEADINGS, cellsOf(profile)]),
+        `For its data, run metadctl get ${profilePathOf(name)}; for its hosts, metadctl host list --profile ${name}.`,
+        ...networks.map(
+          (one) => `The network ${one.name} enrolls (automatically registers) VMs with this profile.`,
+        ),
+        ...(profile.warnings ?? []).map((one) => `warning: ${printable(one)}`),
+      ];
+      session.show(profile, { table: () => lines.join('\n'), value: () => name });
+    });
 }
 
 async function printFile(name: string, file: BootFile, { client, signal }: ManageSession): Promise<void> {

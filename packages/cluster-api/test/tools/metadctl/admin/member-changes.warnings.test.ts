@@ -2,6 +2,7 @@ import { type ClusterStatus, MetadManageClient } from '@metad/metad-api/client';
 import { afterEach, expect, test, vi } from 'vitest';
 import { MemberChanges } from '../../../../src/tools/metadctl/admin/member-changes.ts';
 import { transferLeaderCommand } from '../../../../src/tools/metadctl/admin/transfer-leader.ts';
+import { Program } from '../../../../src/tools/metadctl/framework/manage-command.ts';
 
 const IDS = [1, 2, 3];
 const signal = new AbortController().signal;
@@ -49,8 +50,8 @@ test.for<[string, Record<number, number[]>, string]>([
   });
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const print = vi.fn();
-  const command = transferLeaderCommand({ print, interruption: () => signal });
-  await command.parseAsync(['2', '--endpoints', endpoint], { from: 'user' });
+  const program = new Program({ print, interruption: () => signal }).addCommand(transferLeaderCommand());
+  await program.parseAsync(['transfer-leader', '2', '--endpoints', endpoint], { from: 'user' });
   expect(print.mock.calls).toEqual([['node 2 leads']]);
   expect(stderr.mock.calls.join('')).toBe(warning);
 });
