@@ -15,7 +15,7 @@ import {
   valuesIn,
 } from '../../packages/cluster-api/src/tools/console/data/content.ts';
 import { copyGrant } from '../../packages/cluster-api/src/tools/console/hosts/copy-grant.ts';
-import { mergeRules } from '../../packages/cluster-api/src/tools/console/hosts/rule-effect.ts';
+import { mergeRules } from '../../packages/cluster-api/src/tools/console/hosts/rule-edits.ts';
 import {
   applyEdit,
   normalized,

@@ -121,7 +121,7 @@ export function accessFlows(stage: Stage): void {
     ]);
     await scoped.field('Path of a new rule').fill('/large');
     await scoped.button('Allow').click();
-    await scoped.sees('It is incomplete for /large.');
+    await scoped.sees('Gains 1,004 values');
     await scoped.go('#/hosts/web-1');
     await scoped.region('user-data').waitFor();
     expect(await scoped.button('Edit rules').count()).toBe(0);

@@ -2,7 +2,6 @@ import type { ValueList, WritePreview } from '@metad/metad-api/client';
 import { amountOf, MORE_EFFECTS, subjectOf } from '../../shared/reach.ts';
 import { Text } from '../parts/text.tsx';
 
-const MAX_LISTED = 50;
 const MAX_UNFOLDED = 2;
 
 /**
@@ -17,7 +16,10 @@ export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'e
           <p class="muted">
             How the access of <Text of={subjectOf(effect)} /> to existing values changes:
           </p>
-          <GainsAndLosses gains={effect.gains} losses={effect.losses} />
+          <div class="effect">
+            <Paths verb="Gains" tone="good" values={effect.gains} />
+            <Paths verb="Loses" tone="bad" values={effect.losses} />
+          </div>
         </section>
       ))}
       {effectsTruncated && <p class="muted">{MORE_EFFECTS}</p>}
@@ -32,15 +34,6 @@ export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'e
   );
 }
 
-export function GainsAndLosses({ gains, losses }: Readonly<Record<'gains' | 'losses', ValueList>>) {
-  return (
-    <div class="effect">
-      <Paths verb="Gains" tone="good" values={gains} />
-      <Paths verb="Loses" tone="bad" values={losses} />
-    </div>
-  );
-}
-
 function Paths({
   verb,
   tone,
@@ -50,17 +43,17 @@ function Paths({
   readonly tone: string;
   readonly values: ValueList;
 }) {
-  const listed = values.paths.slice(0, MAX_LISTED);
+  const { paths, count } = values;
   return (
     <div>
-      <h3 class={values.count === 0 ? 'muted' : tone}>{`${verb} ${amountOf(values)}`}</h3>
+      <h3 class={count === 0 ? 'muted' : tone}>{`${verb} ${amountOf(values)}`}</h3>
       <ul aria-label={verb}>
-        {listed.map((path) => (
+        {paths.map((path) => (
           <li key={path}>
             <Text of={path} />
           </li>
         ))}
-        {values.count > listed.length && <li class="muted">and {values.count - listed.length} more</li>}
+        {count > paths.length && <li class="muted">and {count - paths.length} more</li>}
       </ul>
     </div>
   );

@@ -6,13 +6,14 @@ import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { warningsIn } from '../state/wording.ts';
+import { Effects } from './effects.tsx';
 import { WriteImpact } from './write-impact.tsx';
 
 const MAX_NAMED = 8;
 
 /**
- * Previews a batch in a dry run, and shows how large it is, its reach (the hosts, addresses and ranges that it affects)
- * and the cluster's warnings. With `path`, it also lists the current readers of that path.
+ * Previews a batch in a dry run, and shows its size, its reach, the cluster's warnings, and the access that clients gain
+ * and lose. With `path`, it also lists the current readers of that path.
  */
 export function Reach({
   batch,
@@ -44,6 +45,7 @@ export function Reach({
         {path !== undefined && <CurrentReaders path={path} />}
       </WriteImpact>
       <Warnings of={warningsIn(preview)} />
+      <Effects of={preview} />
     </>
   );
 }

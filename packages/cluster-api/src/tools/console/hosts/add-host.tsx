@@ -26,7 +26,7 @@ import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
 import { initialGrantOf, planHost } from './host-plans.ts';
 import { PROFILES_FIELD } from './profile-plans.ts';
-import { findRulePathFault } from './rule-effect.ts';
+import { findRulePathFault } from './rule-edits.ts';
 
 const BLANK = { name: '', addresses: '', like: '', forbidden: '', userData: '' };
 /**

@@ -205,7 +205,7 @@ function Host({
       )}
       <div class="columns host">
         <div class="stack">
-          <RulesEditor {...rules} address={address} />
+          <RulesEditor {...rules} />
           {address === undefined ? (
             <div class="card">
               <Empty icon="hosts" title="This host has no address">

@@ -1,30 +1,27 @@
 import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalPath } from '@metad/kv-store/internal/path';
-import type { AccessRule, ManagedHost, ValueList } from '@metad/metad-api/client';
+import type { AccessRule, ManagedHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { withoutDerivedRules } from '../../shared/derived-rules.ts';
-import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, grantDocument } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { ruleText } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
-import { GainsAndLosses } from '../delivery/effects.tsx';
 import { Reach } from '../delivery/reach.tsx';
 import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
-import { Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { Failure, Notice } from '../parts/notice.tsx';
 import { PathCompletion } from '../parts/path-hints.tsx';
-import { count, shortened, Text } from '../parts/text.tsx';
+import { Text } from '../parts/text.tsx';
 import { mayDiscard, useDraft } from '../state/drafts.ts';
 import { mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
 import { hasDifferingAddresses } from './addresses.ts';
-import { findRulePathFault, mergeRules, type RuleChange, readEffect } from './rule-effect.ts';
+import { findRulePathFault, mergeRules } from './rule-edits.ts';
 
 interface Draft {
   /** The host's rules when the user began to edit, or at the last merge. */
@@ -127,19 +124,12 @@ function RuleList({
   );
 }
 
-/** The form that edits a host's rules, with a live preview for `address`. It shows nothing without a draft. */
-export function RulesEditor({ draft, ...rest }: RulesEditing & { readonly address: string | undefined }) {
+/** The form that edits a host's rules, with a live preview. It shows nothing without a draft. */
+export function RulesEditor({ draft, ...rest }: RulesEditing) {
   return draft && <Editor draft={draft} {...rest} />;
 }
 
-function Editor({
-  host,
-  version,
-  grant,
-  address,
-  draft,
-  setDraft,
-}: RulesEditing & { readonly draft: Draft; readonly address: string | undefined }) {
+function Editor({ host, version, grant, draft, setDraft }: RulesEditing & { readonly draft: Draft }) {
   const { client } = useSession();
   const { base, rules } = draft;
   const typed = draft.typed.trim();
@@ -232,15 +222,9 @@ function Editor({
             }}
           />
         )}
-        {canSave && address !== undefined && (
-          <Preview address={address} before={grant} after={after} profiles={host.profiles ?? []} />
-        )}
         {/* Other addresses, or released ones that may come back, have other mappings or rules than the first. */}
         {(hasDifferingAddresses(host) || host.next !== undefined) && (
-          <Notice
-            tone="warn"
-            title="All addresses of this host get these rules. The preview covers only the selected address."
-          />
+          <Notice tone="warn" title="All addresses of this host get these rules." />
         )}
         {hasConflict && (
           <Notice tone="warn" title="Somebody else has changed the rules meanwhile">
@@ -275,41 +259,4 @@ function Editor({
       </footer>
     </Card>
   );
-}
-
-/** Lists the values that the address would gain and lose by the edited rules. */
-function Preview(change: RuleChange) {
-  const { client } = useSession();
-  const key = JSON.stringify([
-    change.address,
-    change.profiles,
-    change.before.rules,
-    change.after.rules,
-    [...change.after.mapping],
-  ]);
-  const read = useRead(key, (options) => readEffect(client, change, options));
-  return (
-    <Loaded read={read}>
-      {({ gains, losses, unchecked }) => (
-        <>
-          <GainsAndLosses gains={listOf(gains)} losses={listOf(losses)} />
-          {unchecked.length > 0 && (
-            <Notice
-              tone="warn"
-              title="The host may gain or lose access to more values than the preview lists"
-            >
-              <p>
-                The preview checks up to {count(MAX_VALUES, 'value')} of a branch. It is incomplete for{' '}
-                {shortened(unchecked.join(', '))}.
-              </p>
-            </Notice>
-          )}
-        </>
-      )}
-    </Loaded>
-  );
-}
-
-function listOf(paths: readonly string[]): ValueList {
-  return { count: paths.length, paths, exact: true };
 }
