@@ -10,7 +10,7 @@ import {
   STUCK,
 } from './member-checks.ts';
 import { slownessOf } from './slow-nodes.ts';
-import { formatSpan, printable } from './text.ts';
+import { formatSpan, plural, printable } from './text.ts';
 
 // The health of invited learners: read replicas that have joined by an invitation. A cluster may have hundreds, and
 // does not trust them or depend on them. So their problems are only warnings, and are summarized by kind instead of by
@@ -113,7 +113,7 @@ export function findInvitedFaults(view: ClusterView): Fault[] {
     const group =
       check === EXPIRING ? view.invited.filter((one) => check.has(one, view)) : (groups.get(check) ?? []);
     if (group.length === 0) return [];
-    const fault = `${group.length} of ${countInvited(view)} ${check.name}: ${listNodes(group)}`;
+    const fault = `${group.length} of ${plural(view.invited.length, 'invited learner')} ${check.name}: ${listNodes(group)}`;
     return [{ fault, remedy: check.remedy }];
   });
 }
@@ -173,11 +173,7 @@ export function summarizeInvited(view: ClusterView): string {
   const counts = ['healthy', 'catching up', ...LEARNER_CHECKS.map(({ name }) => name)].flatMap((name) =>
     groups.has(name) ? [`${groups.get(name)?.length} ${name}`] : [],
   );
-  return `${countInvited(view)}: ${counts.join(', ')}`;
-}
-
-function countInvited({ invited }: ClusterView): string {
-  return `${invited.length} invited ${invited.length === 1 ? 'learner' : 'learners'}`;
+  return `${plural(view.invited.length, 'invited learner')}: ${counts.join(', ')}`;
 }
 
 /** Says why a learner is absent or has no status. Null if it is present and has a status. */

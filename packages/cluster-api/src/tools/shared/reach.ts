@@ -1,18 +1,15 @@
 import type { AccessEffect, Reach, ValueList } from '@metad/metad-api/client';
+import { plural } from './text.ts';
 
 // Texts for the preview of a write. Its reach is the hosts, addresses and ranges that it affects. Its effects are the
 // values that each of them gains or loses access to.
 
-function counted(count: number, noun: string, nouns = `${noun}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
-}
-
 /** A sentence on the hosts, addresses and ranges that a write reaches. `hedge` comes before counts that are not exact. */
 export function describeReach({ hosts, addresses, ranges, exact }: Reach, hedge = 'about'): string {
   const parts = [
-    counted(hosts, 'host'),
-    ...(addresses > 0 ? [counted(addresses, 'address without a host', 'addresses without a host')] : []),
-    ...(ranges > 0 ? [counted(ranges, 'range')] : []),
+    plural(hosts, 'host'),
+    ...(addresses > 0 ? [plural(addresses, 'address without a host', 'addresses without a host')] : []),
+    ...(ranges > 0 ? [plural(ranges, 'range')] : []),
   ];
   return `This change affects ${exact ? '' : `${hedge} `}${new Intl.ListFormat('en').format(parts)}.`;
 }
@@ -47,5 +44,5 @@ export function subjectOf({ host, address, range }: AccessEffect): string {
 /** Formats the number of values that follows "gains" or "loses". */
 export function amountOf({ count, exact }: ValueList): string {
   if (count === 0) return exact ? 'nothing' : 'none of the values that were checked';
-  return `${exact ? '' : 'at least '}${counted(count, 'value')}`;
+  return `${exact ? '' : 'at least '}${plural(count, 'value')}`;
 }

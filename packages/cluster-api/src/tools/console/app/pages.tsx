@@ -30,14 +30,18 @@ interface Section {
   readonly needs: string;
 }
 
+const FOR_HOST_READERS = {
+  isOffered: maySeeHosts,
+  needs: 'the scope "rules", or the scope "read" for all paths',
+};
+
 export const SECTIONS: readonly Section[] = [
   {
     title: 'Guests',
     icon: 'guests',
     link: LINKS.guests,
     routes: ['guests'],
-    isOffered: maySeeHosts,
-    needs: 'the scope "rules", or the scope "read" for all paths',
+    ...FOR_HOST_READERS,
   },
   {
     title: 'Cluster',
@@ -52,32 +56,28 @@ export const SECTIONS: readonly Section[] = [
     icon: 'hosts',
     link: LINKS.hosts(),
     routes: ['hosts', 'host', 'client', 'addHost'],
-    isOffered: maySeeHosts,
-    needs: 'the scope "rules", or the scope "read" for all paths',
+    ...FOR_HOST_READERS,
   },
   {
     title: 'Profiles',
     icon: 'profiles',
     link: LINKS.profiles,
     routes: ['profiles', 'profile'],
-    isOffered: maySeeHosts,
-    needs: 'the scope "rules", or the scope "read" for all paths',
+    ...FOR_HOST_READERS,
   },
   {
     title: 'Networks',
     icon: 'networks',
     link: LINKS.networks,
     routes: ['networks'],
-    isOffered: maySeeHosts,
-    needs: 'the scope "rules", or the scope "read" for all paths',
+    ...FOR_HOST_READERS,
   },
   {
     title: 'Gateways',
     icon: 'gateways',
     link: LINKS.gateways,
     routes: ['gateways', 'gateway'],
-    isOffered: maySeeHosts,
-    needs: 'the scope "rules", or the scope "read" for all paths',
+    ...FOR_HOST_READERS,
   },
   {
     title: 'Data',
@@ -134,15 +134,7 @@ export function Page({ route: given }: { readonly route: Route }) {
     case 'client':
       return <ClientPage key={route.address} address={route.address} path={route.path} />;
     case 'addHost':
-      return (
-        <AddHostPage
-          key={LINKS.addHost(route.address, route.like, route.name, route.uuid)}
-          address={route.address}
-          like={route.like}
-          name={route.name}
-          uuid={route.uuid}
-        />
-      );
+      return <AddHostPage key={JSON.stringify(route)} {...route} />;
     case 'profiles':
       return <ProfilesPage />;
     case 'profile':

@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { onReviewKey, submitting } from '../parts/controls.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
 import { mayDiscard } from '../state/drafts.ts';
+import { Review, type ReviewProps } from './review.tsx';
 
 /** A form whose text is written only after a review. The text stays while the review is open, and after a refusal. */
 export function FormCard({
@@ -19,8 +20,7 @@ export function FormCard({
   /** Whether the form can be reviewed. */
   readonly isComplete?: boolean;
   readonly children: ComponentChildren;
-  /** Renders the `Review` dialog, which performs the write. */
-  readonly review: (close: () => void) => ComponentChildren;
+  readonly review: Omit<ReviewProps, 'onClose'>;
   readonly onDiscard: () => void;
 }) {
   const [isReviewing, setReviewing] = useState(false);
@@ -50,7 +50,7 @@ export function FormCard({
           </button>
         </footer>
       </form>
-      {isReviewing && review(() => setReviewing(false))}
+      {isReviewing && <Review {...review} onClose={() => setReviewing(false)} />}
     </>
   );
 }

@@ -38,7 +38,7 @@ export interface PlanContext {
   readonly signal: AbortSignal;
 }
 
-interface Props {
+export interface ReviewProps {
   readonly title: string;
   /** The label of the button that writes, and the start of the message after the write. */
   readonly words: readonly [action: string, done: string];
@@ -63,7 +63,16 @@ interface Props {
  * and `plan` applies that to the present state. The dialog shows the cluster's preview of the plan: its changes,
  * warnings and refusals. Then it sends exactly that plan.
  */
-export function Review({ title, words, isRemoval, plan, choices = '', children, onDone, onClose }: Props) {
+export function Review({
+  title,
+  words,
+  isRemoval,
+  plan,
+  choices = '',
+  children,
+  onDone,
+  onClose,
+}: ReviewProps) {
   const { client, contact } = useSession();
   // Counts the clicks on "Review again". Each click computes a new plan.
   const [round, setRound] = useState(0);
@@ -137,7 +146,7 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
  * Computes the plan, and lets the cluster try it in a dry run. Adds the changes and warnings that only the cluster
  * knows.
  */
-async function previewPlan(planOf: Props['plan'], context: PlanContext) {
+async function previewPlan(planOf: ReviewProps['plan'], context: PlanContext) {
   const { client, signal } = context;
   const plan = await planOf(context);
   const preview = await ('batch' in plan

@@ -16,10 +16,10 @@ import {
 import { backupPlacesOf, lastBackupOf } from '../../shared/last-backup.ts';
 import { formatRoundTrip } from '../../shared/round-trips.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
-import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
+import { formatBytes, formatSpan, plural, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
-import { count, Text } from '../parts/text.tsx';
+import { Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { Charts } from './charts.tsx';
 import { Health } from './health.tsx';
@@ -158,7 +158,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
   const overdueNote = backup?.overdue
     ? 'overdue, '
     : overduePlaces > 0
-      ? `${count(overduePlaces, 'location')} overdue; `
+      ? `${plural(overduePlaces, 'location')} overdue; `
       : '';
   // Each tile is a name, a value, a note and a CSS class for the value's colour.
   const tiles = [
@@ -181,7 +181,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
     [
       'Members up',
       `${answering} of ${all.length}`,
-      `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
+      `${plural(voters.length, 'voter')}, ${plural(learners, 'learner')}`,
       answering < all.length ? 'warn' : '',
     ],
     comparisonTile(view),

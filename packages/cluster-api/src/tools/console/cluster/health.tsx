@@ -2,11 +2,10 @@ import type { ClusterView } from '../../shared/cluster-view.ts';
 import { readGatewayFindings } from '../../shared/gateway-checks.ts';
 import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, testCluster, warningsOf } from '../../shared/health.ts';
-import { printable } from '../../shared/text.ts';
+import { plural, printable } from '../../shared/text.ts';
 import { findRestoreFindings } from '../../shared/unconfirmed-restore.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card } from '../parts/layout.tsx';
-import { count } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
@@ -62,9 +61,9 @@ export function Health({ view }: { readonly view: ClusterView }) {
           {failed.length === 0 ? (
             <Badge tone="good">all tests pass</Badge>
           ) : (
-            <Badge tone="bad">{count(failed.length, 'failed test')}</Badge>
+            <Badge tone="bad">{plural(failed.length, 'failed test')}</Badge>
           )}
-          {warnings.length > 0 && <Badge tone="warn">{count(warnings.length, 'warning')}</Badge>}
+          {warnings.length > 0 && <Badge tone="warn">{plural(warnings.length, 'warning')}</Badge>}
         </>
       }
     >

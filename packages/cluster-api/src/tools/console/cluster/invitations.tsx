@@ -1,11 +1,11 @@
 import type { Invitation, NewInvitation } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { formatSpan, shortTime } from '../../shared/text.ts';
+import { formatSpan, plural, shortTime } from '../../shared/text.ts';
 import { Check, Command, Copy, submitting } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
 import { Badge, Card, Dialog, Table } from '../parts/layout.tsx';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { Block, count, shortened, Text } from '../parts/text.tsx';
+import { Block, shortened, Text } from '../parts/text.tsx';
 import { isKind, useSession } from '../state/session.ts';
 import { useChange } from '../state/use-change.ts';
 import { useRead } from '../state/use-read.ts';
@@ -198,7 +198,7 @@ function NewInvitationDialog({
 }) {
   return (
     <Dialog
-      title={`An invitation for ${uses === null ? 'any number of learners' : count(uses, 'learner')}`}
+      title={`An invitation for ${uses === null ? 'any number of learners' : plural(uses, 'learner')}`}
       closing="Close"
       onClose={onClose}
     >

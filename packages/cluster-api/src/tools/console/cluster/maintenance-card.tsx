@@ -8,11 +8,10 @@ import {
   findBackupFaults,
   lastBackupOf,
 } from '../../shared/last-backup.ts';
-import { printable } from '../../shared/text.ts';
+import { plural, printable } from '../../shared/text.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
-import { count } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useClusterView } from './use-cluster-view.ts';
@@ -45,7 +44,7 @@ export function MaintenanceCard({ hasGatewayWarnings }: { readonly hasGatewayWar
               ) : (
                 <Line
                   tone="bad"
-                  text={`the cluster fails ${count(failed.length, 'test')}: ${failed.map(({ test }) => test).join(', ')}`}
+                  text={`the cluster fails ${plural(failed.length, 'test')}: ${failed.map(({ test }) => test).join(', ')}`}
                 />
               )}
               <Backup view={view} />

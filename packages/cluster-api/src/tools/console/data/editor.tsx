@@ -1,5 +1,6 @@
 import type { BatchCondition } from '@metad/metad-api/client';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { plural } from '../../shared/text.ts';
 import { differencesOf, type Values } from '../../shared/values.ts';
 import { Reach } from '../delivery/reach.tsx';
 import { onReviewKey, Switch } from '../parts/controls.tsx';
@@ -9,7 +10,7 @@ import { useFocusReturn } from '../parts/layout.tsx';
 import { findLengthError } from '../parts/limits.ts';
 import { Failure, messageOf, Notice } from '../parts/notice.tsx';
 import { Secret } from '../parts/secret.tsx';
-import { count, shortened } from '../parts/text.tsx';
+import { shortened } from '../parts/text.tsx';
 import { mayDiscard } from '../state/drafts.ts';
 import { mayAccess } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
@@ -179,7 +180,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
         ) : (
           <>
             <h3 ref={heading} tabIndex={-1}>
-              {mine.length === 0 ? 'Nothing changes' : count(mine.length, 'change')}
+              {mine.length === 0 ? 'Nothing changes' : plural(mine.length, 'change')}
             </h3>
             {batch && <Reach batch={batch} differences={mine} path={path} />}
             {overridden.length > 0 && (

@@ -1,6 +1,7 @@
 import { canonicalPath, hasDotName, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
 import { findUncovered } from '../../shared/hidden-values.ts';
+import { plural } from '../../shared/text.ts';
 import { deletionOf, differencesOf } from '../../shared/values.ts';
 import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
 import { CurrentReaders } from '../delivery/reach.tsx';
@@ -12,7 +13,7 @@ import { Field } from '../parts/fields.tsx';
 import { Dialog, Table } from '../parts/layout.tsx';
 import { MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Empty, Forbidden, Loaded, messageOf } from '../parts/notice.tsx';
-import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
+import { Block, comparePaths, DataLink, shortened, Text, Value } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { mayAccess, maySeeHosts } from '../state/scopes.ts';
@@ -117,7 +118,7 @@ function ReadablePath({ path }: { readonly path: string }) {
         <Review
           title={`Delete ${shortened(path)}?`}
           words={[
-            `Delete ${content?.isComplete ? count(content.values.size, 'value') : 'the whole branch'}`,
+            `Delete ${content?.isComplete ? plural(content.values.size, 'value') : 'the whole branch'}`,
             'Deleted',
           ]}
           isRemoval
@@ -185,7 +186,7 @@ function StoredValues({
       <>
         <Block label="Stored value" of={ownValue} />
         <footer class="row muted">
-          <span class="grow">{count(ownValue.length, 'character') + tooLargeNote}</span>
+          <span class="grow">{plural(ownValue.length, 'character') + tooLargeNote}</span>
           <Copy text={ownValue} label="Copy the value" />
         </footer>
       </>
@@ -208,8 +209,8 @@ function StoredValues({
       </Table>
       <footer class="muted">
         {isComplete
-          ? count(values.size, 'value') + tooLargeNote
-          : `Showing only the first ${count(values.size, 'value')}. To see and edit the rest, choose a smaller branch.`}
+          ? plural(values.size, 'value') + tooLargeNote
+          : `Showing only the first ${plural(values.size, 'value')}. To see and edit the rest, choose a smaller branch.`}
       </footer>
     </>
   );
@@ -225,7 +226,7 @@ async function planDeletion(path: string, { client, signal }: PlanContext): Prom
     differences: [...hidden, ...removed],
     warnings: [
       ...(isComplete ? [] : ['The whole branch will be deleted, including values that are not listed here']),
-      ...(hidden.length > 0 ? [`This also deletes ${count(hidden.length, 'hidden value')}`] : []),
+      ...(hidden.length > 0 ? [`This also deletes ${plural(hidden.length, 'hidden value')}`] : []),
       ...uncovered.warnings,
     ],
     batch: withUncovered({ if: [{ path, version }], do: [deletionOf(path)] }, uncovered),

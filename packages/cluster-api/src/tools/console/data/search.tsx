@@ -1,8 +1,9 @@
 import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
+import { plural } from '../../shared/text.ts';
 import { Empty, Failure } from '../parts/notice.tsx';
-import { count, Text } from '../parts/text.tsx';
+import { Text } from '../parts/text.tsx';
 import { useMasking } from '../state/mask.ts';
 import { LINKS } from '../state/route.ts';
 import { pause, useSession } from '../state/session.ts';
@@ -91,7 +92,7 @@ export function Matches({
   const summary =
     matches.length === MAX_MATCHES
       ? `The first ${MAX_MATCHES} results. Type more to narrow them.`
-      : count(matches.length, 'result');
+      : plural(matches.length, 'result');
   return (
     <div class="matches">
       <Failure error={error} />

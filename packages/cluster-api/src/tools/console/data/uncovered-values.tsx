@@ -1,10 +1,10 @@
 import type { Batch } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
 import { findUncovered, type Uncovered } from '../../shared/hidden-values.ts';
+import { plural } from '../../shared/text.ts';
 import { deletionOf } from '../../shared/values.ts';
 import { Differences } from '../parts/differences.tsx';
 import { asSentence, Failure, Notice } from '../parts/notice.tsx';
-import { count } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { ONCE, type Read, useRead } from '../state/use-read.ts';
 import type { Content } from './content.ts';
@@ -39,7 +39,7 @@ export function UncoveredValues({ read: { value, error } }: { readonly read: Rea
   return (
     <>
       {differences.length > 0 && (
-        <Notice tone="warn" title={`This also deletes ${count(differences.length, 'hidden value')}`}>
+        <Notice tone="warn" title={`This also deletes ${plural(differences.length, 'hidden value')}`}>
           <p>
             These values are hidden by the values that you are deleting. Clients could otherwise read them
             again.

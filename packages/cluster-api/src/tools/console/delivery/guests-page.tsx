@@ -2,12 +2,13 @@ import type { FleetCounts, FleetStates, StateFilter } from '@metad/metad-api/cli
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
 import type { Finding } from '../../shared/health.ts';
+import { plural } from '../../shared/text.ts';
 import { useGatewayFindings } from '../cluster/health.tsx';
 import { MaintenanceCard } from '../cluster/maintenance-card.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { NoHosts } from '../parts/no-hosts.tsx';
 import { asSentence, Failure, Loaded, Notice, UnreachableNodes } from '../parts/notice.tsx';
-import { Ago, count } from '../parts/text.tsx';
+import { Ago } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -175,7 +176,7 @@ function Networks({
               <td data-head="hosts">
                 <a
                   href={LINKS.hosts({ network: name })}
-                  aria-label={`${count(stateCounts?.hosts ?? hosts, 'host')} in ${name}`}
+                  aria-label={`${plural(stateCounts?.hosts ?? hosts, 'host')} in ${name}`}
                 >
                   {(stateCounts?.hosts ?? hosts).toLocaleString('en')}
                 </a>
@@ -200,7 +201,7 @@ function Networks({
       {rows.length > max && (
         <footer>
           <button type="button" class="more" onClick={() => setMax(max + MORE_NETWORKS)}>
-            {count(rows.length - max, 'more network')}…
+            {plural(rows.length - max, 'more network')}…
           </button>
         </footer>
       )}

@@ -64,9 +64,7 @@ function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
     <tr>
       <th scope="row">
         {!identified && 'via '}
-        <a href={LINKS.client(address)}>
-          <Text of={address} />
-        </a>
+        <Text of={address} link={LINKS.client(address)} />
         <Place of={request} />
       </th>
       <td class="when">

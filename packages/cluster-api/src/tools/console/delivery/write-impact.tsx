@@ -2,8 +2,8 @@ import type { WritePreview } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import type { Difference } from '../../shared/differences.ts';
 import { describeReach } from '../../shared/reach.ts';
+import { plural } from '../../shared/text.ts';
 import { groupsOf, groupsOfDifferences, VERBS } from '../parts/change-groups.ts';
-import { count } from '../parts/text.tsx';
 
 const LIST = new Intl.ListFormat('en');
 const TITLES = { added: 'Adds', changed: 'Changes', removed: 'Removes' };
@@ -37,7 +37,7 @@ export function WriteImpact({
         {VERBS.map((verb) => {
           const parts = groups
             .filter((one) => one.verb === verb)
-            .map(({ names, noun }) => count(names.length, noun));
+            .map(({ names, noun }) => plural(names.length, noun));
           return (
             parts.length > 0 && (
               <strong key={verb} class={verb}>
@@ -55,7 +55,7 @@ export function WriteImpact({
       </p>
       {refused > 0 && (
         <p class="bad">
-          <strong>{`${reach?.refusedExact ? '' : 'At least '}${count(refused, 'guest')} would be refused.`}</strong>
+          <strong>{`${reach?.refusedExact ? '' : 'At least '}${plural(refused, 'guest')} would be refused.`}</strong>
         </p>
       )}
       {preview?.undo === false && (
@@ -78,7 +78,7 @@ function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): str
   const lists = preview?.effects?.map((effect) => effect[side]).filter((list) => list.count > 0) ?? [];
   if (lists.length === 0) return null;
   const verb = side === 'gains' ? 'gain' : 'lose';
-  const most = count(Math.max(...lists.map((list) => list.count)), 'value');
+  const most = plural(Math.max(...lists.map((list) => list.count)), 'value');
   const more = lists.every(({ exact }) => exact) ? '' : ' or more';
   const who = `${preview?.effectsTruncated ? 'At least ' : ''}${lists.length} of them`;
   return lists.length === 1

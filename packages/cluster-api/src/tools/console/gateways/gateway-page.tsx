@@ -1,9 +1,9 @@
 import type { GatewayNic } from '@metad/metad-api/client';
 import { factsOf, faultOf, labelOf, nicReasonOf, nicStateOf } from '../../shared/gateway-checks.ts';
-import { printable } from '../../shared/text.ts';
+import { plural, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { asSentence, Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { count, MachineLink, Text } from '../parts/text.tsx';
+import { MachineLink, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -70,7 +70,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
                 </Table>
                 {gateway.assigned.length > MAX_NETWORKS && (
                   <footer class="muted">
-                    Showing the first {MAX_NETWORKS} of {count(gateway.assigned.length, 'network')}.{' '}
+                    Showing the first {MAX_NETWORKS} of {plural(gateway.assigned.length, 'network')}.{' '}
                     <code>metadctl gateway show</code> lists all.
                   </footer>
                 )}

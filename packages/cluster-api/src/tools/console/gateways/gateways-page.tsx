@@ -2,10 +2,11 @@ import type { GatewayStatus } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { listNodes } from '../../shared/cluster-view.ts';
 import { countByState, labelOf, stateOf, summaryOf } from '../../shared/gateway-checks.ts';
+import { plural } from '../../shared/text.ts';
 import { SearchBox } from '../parts/controls.tsx';
 import { Badge, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { comparePaths, count, GatewayLink, Text } from '../parts/text.tsx';
+import { comparePaths, GatewayLink, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
@@ -70,7 +71,7 @@ export function GatewaysPage() {
                 </Table>
                 {matching.length > MAX_ROWS && (
                   <footer class="muted">
-                    Showing the first {MAX_ROWS} of {count(matching.length, 'gateway')}. Use the search to
+                    Showing the first {MAX_ROWS} of {plural(matching.length, 'gateway')}. Use the search to
                     find the others.
                   </footer>
                 )}

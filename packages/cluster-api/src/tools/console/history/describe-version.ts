@@ -2,9 +2,10 @@ import { fileOwnerOf } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
 import { describeChangedBranches, recordDifferences } from '../../shared/differences.ts';
+import { plural } from '../../shared/text.ts';
 import { describeOwner } from '../parts/boot-text.ts';
 import { type ChangeGroup, groupsOf } from '../parts/change-groups.ts';
-import { count, shortened } from '../parts/text.tsx';
+import { shortened } from '../parts/text.tsx';
 import { labelOf } from '../state/wording.ts';
 
 const MAX_NAMED = 3;
@@ -41,7 +42,7 @@ export function describeVersion(entry: HistoryEntry, reversed?: number): string 
       `${isEnrollment && verb === 'added' ? 'enrolled' : verb} ${LIST.format(groups.map((group) => objectOf(withHosts(group), records)))}`,
   );
   if (erased.length > 0)
-    clauses.push(`changed ${count(erased.length, 'value')} whose history has been erased`);
+    clauses.push(`changed ${plural(erased.length, 'value')} whose history has been erased`);
   if (clauses.length === 0) return `${who} made all guests read their metadata again`;
   return `${who} ${reversed === undefined ? '' : `reversed version ${reversed}: `}${clauses.join('; ')}`;
 }
@@ -70,9 +71,9 @@ function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordCh
   const [first = ''] = names;
   if (noun === 'value' && names.length > 1) {
     const branch = commonBranch(names);
-    return count(names.length, noun) + (branch === ROOT ? '' : ` in ${short(branch)}`);
+    return plural(names.length, noun) + (branch === ROOT ? '' : ` in ${short(branch)}`);
   }
-  if (names.length > MAX_NAMED) return count(names.length, noun);
+  if (names.length > MAX_NAMED) return plural(names.length, noun);
   const recordOf = (name: string) => records.find(({ kind, path }) => kind === noun && path === name);
   const listed = LIST.format(
     names.map((name) => {
@@ -81,14 +82,14 @@ function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordCh
       return short(name) + (vm ? ` "${short(vm).replaceAll('"', '\\"')}"` : '');
     }),
   );
-  const plural = names.length === 1 ? '' : 's';
+  const suffix = names.length === 1 ? '' : 's';
   if (noun === 'boot file')
     return LIST.format(
       names.map((name) => `${name.split('/').at(-1)} of ${short(describeOwner(fileOwnerOf(name)))}`),
     );
-  if (noun === 'mapping') return `the mapping${plural} of ${listed}`;
+  if (noun === 'mapping') return `the mapping${suffix} of ${listed}`;
   if (noun === 'rule list') return `the rules of ${listed}`;
-  const subject = noun === 'host' || noun === 'value' ? listed : `the ${noun}${plural} ${listed}`;
+  const subject = noun === 'host' || noun === 'value' ? listed : `the ${noun}${suffix} ${listed}`;
   const record = recordOf(first);
   return verb === 'changed' && names.length === 1 && record
     ? subject + describeChangedFields(record)

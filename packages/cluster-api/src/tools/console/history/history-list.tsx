@@ -2,7 +2,7 @@ import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useMemo, useState } from 'preact/hooks';
 import { hasInheritedTime } from '../../shared/history-time.ts';
-import { showStartOfList } from '../parts/controls.tsx';
+import { Pages } from '../parts/controls.tsx';
 import { Badge } from '../parts/layout.tsx';
 import { Empty, Forbidden, Loaded } from '../parts/notice.tsx';
 import { shortened, Time } from '../parts/text.tsx';
@@ -38,10 +38,6 @@ export function HistoryList({
     { keepsLast: true, isCostly: filter.kind !== 'all' || filter.author !== '' },
   );
   const reversed = useMemo(() => findReversed(read.value?.changes ?? []), [read.value]);
-  const turn = (event: Event, to: readonly number[]): void => {
-    showStartOfList(event);
-    setStarts(to);
-  };
   return (
     <Loaded read={read}>
       {({ changes, next }) => (
@@ -58,24 +54,7 @@ export function HistoryList({
               />
             ))}
           </ol>
-          {(next !== null || before !== undefined) && (
-            <footer class="row pages">
-              <button
-                type="button"
-                disabled={before === undefined}
-                onClick={(event) => turn(event, starts.slice(0, -1))}
-              >
-                Newer
-              </button>
-              <button
-                type="button"
-                disabled={next === null}
-                onClick={(event) => next !== null && next !== before && turn(event, [...starts, next])}
-              >
-                Older
-              </button>
-            </footer>
-          )}
+          <Pages cursors={starts} next={next} labels={['Newer', 'Older']} onChange={setStarts} />
           {undoing && <UndoDialog entry={undoing} onClose={() => setUndoing(null)} />}
         </>
       )}

@@ -1,8 +1,9 @@
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { SearchBox } from '../parts/controls.tsx';
+import { plural } from '../../shared/text.ts';
+import { SearchBox, Select } from '../parts/controls.tsx';
 import { Failure } from '../parts/notice.tsx';
-import { count, shortened } from '../parts/text.tsx';
+import { shortened } from '../parts/text.tsx';
 import { type HostFilter, LINKS, navigate } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -32,24 +33,15 @@ export function HostFilters({
     part: 'network' | 'profile' | 'tenant' | 'state',
     label: string,
     names: readonly string[] = [],
-  ) => {
-    const options = [...new Set(['', ...names, filter[part]])];
-    return (
-      <select
-        aria-label={label}
-        value={filter[part]}
-        onChange={(event) =>
-          navigate(LINKS.hosts({ ...filter, [part]: options[event.currentTarget.selectedIndex] }))
-        }
-      >
-        {options.map((name) => (
-          <option key={name} value={name}>
-            {name === '' ? `All ${part}s` : shortened(name, MAX_CHOICE_CHARACTERS)}
-          </option>
-        ))}
-      </select>
-    );
-  };
+  ) => (
+    <Select
+      label={label}
+      options={[...new Set(['', ...names, filter[part]])]}
+      value={filter[part]}
+      textOf={(name) => (name === '' ? `All ${part}s` : shortened(name, MAX_CHOICE_CHARACTERS))}
+      onChange={(name) => navigate(LINKS.hosts({ ...filter, [part]: name }))}
+    />
+  );
   return (
     <div class="toolbar filters">
       <SearchBox
@@ -109,7 +101,7 @@ function Export({ filter }: { readonly filter: HostFilter }) {
         class="export"
         onClick={() => (exportedHosts === null ? void start() : running.current?.abort())}
       >
-        {exportedHosts === null ? 'Export CSV' : `Cancel the export (${count(exportedHosts, 'host')})`}
+        {exportedHosts === null ? 'Export CSV' : `Cancel the export (${plural(exportedHosts, 'host')})`}
       </button>
       <Failure error={error} />
     </>

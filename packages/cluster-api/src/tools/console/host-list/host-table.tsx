@@ -100,13 +100,7 @@ function HostRow({
           </div>
         )}
       </td>
-      <td>
-        {tenant !== undefined && (
-          <a href={LINKS.hosts({ ...filter, tenant })}>
-            <Text of={tenant} />
-          </a>
-        )}
-      </td>
+      <td>{tenant !== undefined && <Text of={tenant} link={LINKS.hosts({ ...filter, tenant })} />}</td>
       <td>
         <Keys of={host} /> {hasDifferingAddresses(host) && <Badge tone="warn">addresses differ</Badge>}
       </td>

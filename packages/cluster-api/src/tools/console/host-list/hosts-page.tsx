@@ -1,3 +1,4 @@
+import { plural } from '../../shared/text.ts';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
 import { Pages } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
@@ -5,7 +6,7 @@ import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { findLengthError } from '../parts/limits.ts';
 import { NoHosts } from '../parts/no-hosts.tsx';
 import { Empty, Failure, Loaded, Notice, UnreachableNodes } from '../parts/notice.tsx';
-import { Ago, count, shortened, Text } from '../parts/text.tsx';
+import { Ago, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS, navigate } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -66,7 +67,7 @@ export function HostsPage({
         }
       >
         <span class="muted">
-          {read.value?.total !== undefined && count(read.value.total, isFiltered ? 'matching host' : 'host')}
+          {read.value?.total !== undefined && plural(read.value.total, isFiltered ? 'matching host' : 'host')}
           {read.value?.surveyed && (
             <>
               , with their states as of <Ago iso={read.value.surveyed} />
@@ -153,9 +154,7 @@ function Clients() {
         {clients.map((client) => (
           <tr key={client.address}>
             <th scope="row">
-              <a href={LINKS.client(client.address)}>
-                <Text of={client.address} />
-              </a>
+              <Text of={client.address} link={LINKS.client(client.address)} />
             </th>
             <td>
               <Keys of={client} />
@@ -164,7 +163,7 @@ function Clients() {
               {client.rules === null ? (
                 <span class="muted">its mapping</span>
               ) : (
-                count(client.rules.length, 'rule')
+                plural(client.rules.length, 'rule')
               )}
             </td>
           </tr>

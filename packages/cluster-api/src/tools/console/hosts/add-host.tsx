@@ -8,7 +8,6 @@ import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
 import { changedKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
-import { Review } from '../changes/review.tsx';
 import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
@@ -127,38 +126,33 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
     setDraft(null);
     navigate(link);
   };
-  const review = (close: () => void) => (
-    <Review
-      title={`Add ${name}?`}
-      words={['Add the host', 'Added the host']}
-      plan={(context) =>
-        planHost(
-          {
-            name,
-            whenOpened: null,
-            added,
-            removed: [],
-            mappingEdits: keys,
-            profiles,
-            takesOver,
-            boot,
-            newHost,
-          },
-          context,
-        )
-      }
-      choices={JSON.stringify([newHost.members.tenant, profiles])}
-      onDone={() => leave(LINKS.host(name))}
-      onClose={close}
-    />
-  );
   return (
     <div class="columns even">
       <FormCard
         title="The new host"
         isChanged={draft !== null}
         isComplete={name !== '' && added.length > 0 && !rangeRead.isOutdated}
-        review={review}
+        review={{
+          title: `Add ${name}?`,
+          words: ['Add the host', 'Added the host'],
+          plan: (context) =>
+            planHost(
+              {
+                name,
+                whenOpened: null,
+                added,
+                removed: [],
+                mappingEdits: keys,
+                profiles,
+                takesOver,
+                boot,
+                newHost,
+              },
+              context,
+            ),
+          choices: JSON.stringify([newHost.members.tenant, profiles]),
+          onDone: () => leave(LINKS.host(name)),
+        }}
         onDiscard={() => leave(LINKS.hosts())}
       >
         <Field label="Name" placeholder="web-3" limit={MAX_NAME_CHARACTERS} {...bind('name')} />

@@ -1,7 +1,6 @@
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
-import { Review } from '../changes/review.tsx';
 import { describeOwner, MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Select } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
@@ -34,20 +33,16 @@ export function FileEditor({
   readonly onChange: (draft: FileDraft | null) => void;
 }) {
   const { file, base, text } = draft;
-  const review = (close: () => void) => (
-    <Review
-      title={`Save ${file} of ${shortened(describeOwner(owner))}?`}
-      words={['Save', `Saved ${file}`]}
-      plan={(context) => planFile(owner, draft, context)}
-      onDone={() => onChange(null)}
-      onClose={close}
-    />
-  );
   return (
     <FormCard
       title={base === null ? 'Add a boot file' : 'Edit a boot file'}
       isChanged={text !== (base ?? '')}
-      review={review}
+      review={{
+        title: `Save ${file} of ${shortened(describeOwner(owner))}?`,
+        words: ['Save', `Saved ${file}`],
+        plan: (context) => planFile(owner, draft, context),
+        onDone: () => onChange(null),
+      }}
       onDiscard={() => onChange(null)}
     >
       {base === null && (

@@ -61,27 +61,22 @@ export function HostEditor({
   const listed = wordsIn(profilesText);
   const profiles = String(listed) === String(base.profiles ?? []) ? undefined : listed;
   const merge = draft.merge === (base.merge ?? false) ? undefined : draft.merge;
-  const review = (close: () => void) => (
-    <Review
-      title={`Change ${shortened(name)}?`}
-      words={['Save', 'Saved the host']}
-      plan={(context) =>
-        planHost(
-          { name, whenOpened: base, added, removed, mappingEdits: keys, profiles, merge, takesOver },
-          context,
-        )
-      }
-      onDone={() => onChange(null)}
-      onClose={close}
-    />
-  );
   return (
     <FormCard
       title="Edit the addresses, the profiles and the mapping"
       isChanged={
         added.length + removed.length + keys.length > 0 || fault !== null || (profiles ?? merge) !== undefined
       }
-      review={review}
+      review={{
+        title: `Change ${shortened(name)}?`,
+        words: ['Save', 'Saved the host'],
+        plan: (context) =>
+          planHost(
+            { name, whenOpened: base, added, removed, mappingEdits: keys, profiles, merge, takesOver },
+            context,
+          ),
+        onDone: () => onChange(null),
+      }}
       onDiscard={() => onChange(null)}
     >
       <Field

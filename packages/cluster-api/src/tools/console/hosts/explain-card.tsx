@@ -3,20 +3,12 @@ import type { ExplainedLeaf, Explanation, Refusal } from '@metad/metad-api/clien
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { describeClientRefusal, MAX_VALUES, reasonOf } from '../../shared/explanation.ts';
+import { plural } from '../../shared/text.ts';
 import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
 import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Empty, Loaded, Notice } from '../parts/notice.tsx';
-import {
-  Block,
-  comparePaths,
-  count,
-  DataLink,
-  ProfileLinks,
-  shortened,
-  Text,
-  Value,
-} from '../parts/text.tsx';
+import { Block, comparePaths, DataLink, ProfileLinks, shortened, Text, Value } from '../parts/text.tsx';
 import { LINKS, navigate, SELF } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -236,7 +228,7 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
         </Table>
       </div>
       <footer class="muted">
-        The client sees {visible} of {count(leaves.length, 'value')} here.
+        The client sees {visible} of {plural(leaves.length, 'value')} here.
         {(truncated || answer.truncated) &&
           ' There are more values than listed: enter a more specific path to see them.'}
         {answer.status === 413 && ' The whole response is too large, so the client gets 413.'}

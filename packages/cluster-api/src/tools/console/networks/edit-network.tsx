@@ -2,7 +2,7 @@ import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { MAX_COUNT, NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
 import { networkDifferences } from '../../shared/differences.ts';
 import { FormCard } from '../changes/form-card.tsx';
-import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
+import type { Plan, PlanContext } from '../changes/review.tsx';
 import { Check, Switch } from '../parts/controls.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
 import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
@@ -95,21 +95,17 @@ export function NetworkEditor({
   const name = draft.name.trim();
   const setter = (part: keyof Form | 'name') => (text: string) => onChange({ ...draft, [part]: text });
   const controls = NETWORK_SETTINGS.map(([part, setting]) => controlOf(setting, draft[part], setter(part)));
-  const review = (close: () => void) => (
-    <Review
-      title={`Save the settings of ${shortened(name)}?`}
-      words={['Save', 'Saved the network']}
-      plan={(context) => planNetwork(name, draft, context)}
-      onDone={() => onChange(null)}
-      onClose={close}
-    />
-  );
   return (
     <FormCard
       title={draft.isNew ? 'Add a network' : `Settings of ${name}`}
       isChanged={Object.keys(changesIn(draft)).length > 0 || (draft.isNew && name !== '')}
       isComplete={name !== ''}
-      review={review}
+      review={{
+        title: `Save the settings of ${shortened(name)}?`,
+        words: ['Save', 'Saved the network'],
+        plan: (context) => planNetwork(name, draft, context),
+        onDone: () => onChange(null),
+      }}
       onDiscard={() => onChange(null)}
     >
       {draft.isNew && (

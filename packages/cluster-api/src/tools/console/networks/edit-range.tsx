@@ -6,7 +6,7 @@ import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
 import { changedKeys, conflictsOfKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
 import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
-import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
+import type { Plan, PlanContext } from '../changes/review.tsx';
 import { Field } from '../parts/fields.tsx';
 import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { shortened } from '../parts/text.tsx';
@@ -62,21 +62,17 @@ export function RangeEditor({
   const isNew = draft.base === null;
   const { keys, fault } = changedKeys(draft.base ?? NO_GRANT.mapping, draft.keys);
   const hasNewKeys = keys.length > 0 || fault !== null;
-  const review = (close: () => void) => (
-    <Review
-      title={`Save the range ${shortened(range)}?`}
-      words={['Save', 'Saved the range']}
-      plan={(context) => planRangeChange({ ...draft, range }, keys, context)}
-      onDone={() => onChange(null)}
-      onClose={close}
-    />
-  );
   return (
     <FormCard
       title={isNew ? 'Add a range' : `Mapping of ${range}`}
       isChanged={hasNewKeys || (isNew && range !== '')}
       isComplete={hasNewKeys && range !== ''}
-      review={review}
+      review={{
+        title: `Save the range ${shortened(range)}?`,
+        words: ['Save', 'Saved the range'],
+        plan: (context) => planRangeChange({ ...draft, range }, keys, context),
+        onDone: () => onChange(null),
+      }}
       onDiscard={() => onChange(null)}
     >
       {isNew && (

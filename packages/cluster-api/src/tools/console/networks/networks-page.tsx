@@ -2,12 +2,13 @@ import type { FleetCounts, ManagedNetwork } from '@metad/metad-api/client';
 import { NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { plural } from '../../shared/text.ts';
 import { Review } from '../changes/review.tsx';
 import { SearchBox } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { PageHead, Table } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
-import { count, ProfileLinks, Text } from '../parts/text.tsx';
+import { ProfileLinks, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
@@ -125,7 +126,7 @@ export function NetworksPage() {
                   <footer class="muted">
                     Showing the first {Math.min(matching.length, MAX_ROWS)} of{' '}
                     {counts.truncated && 'more than '}
-                    {count(matching.length, 'network')}. Use the search to find others.
+                    {plural(matching.length, 'network')}. Use the search to find others.
                   </footer>
                 )}
               </>
@@ -163,7 +164,7 @@ function EnrollmentCell({
           by tag: <ProfileLinks of={enrollChoices} />
         </div>
       )}
-      {enrollLimit && <div class="muted">at most {count(enrollLimit, 'host')}</div>}
+      {enrollLimit && <div class="muted">at most {plural(enrollLimit, 'host')}</div>}
       {enrollFqdn && <div class="muted">names are FQDNs</div>}
       {tenant && (
         <div class="muted">
@@ -194,7 +195,7 @@ function NetworkRow({
     <tr>
       <th scope="row">{name}</th>
       <td class="short">
-        {hosts === 0 ? muted('0') : <a href={LINKS.hosts({ network: name })}>{count(hosts, 'host')}</a>}
+        {hosts === 0 ? muted('0') : <a href={LINKS.hosts({ network: name })}>{plural(hosts, 'host')}</a>}
       </td>
       <td>{ranges === 0 ? muted('0') : ranges.toLocaleString('en')}</td>
       {COLUMNS.map(([key, setting]) => (

@@ -1,6 +1,7 @@
 import { fileOwnerOf, profilePathOf } from '@metad/kv-store/internal/host-model';
-import type { Change, JsonValue, RecordChange } from '@metad/metad-api/client';
+import type { Change, RecordChange } from '@metad/metad-api/client';
 import { type Difference, signOf } from '../../shared/differences.ts';
+import { addressesOf } from '../../shared/previews.ts';
 
 // One action of an operator, such as adding a host, changes many paths and records. These functions group such changes
 // into things that can be counted and named: "adds 1 host and 3 values". Reviews and the history use them.
@@ -44,11 +45,6 @@ const RECORD_NOUNS: Readonly<Record<string, Noun>> = {
 function verbOf({ before, after }: { readonly before: unknown; readonly after?: unknown }): Verb {
   if (before === null) return 'added';
   return after === null ? 'removed' : 'changed';
-}
-
-function addressesOf(host: JsonValue | undefined): readonly string[] {
-  const { addresses = [], macs = [] } = Object(host);
-  return [...addresses, ...macs];
 }
 
 /**

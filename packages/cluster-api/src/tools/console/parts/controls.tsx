@@ -62,7 +62,13 @@ export function Switch<Option extends string>({ label, options, value, onChange 
   );
 }
 
-export function Select<Option extends string>({ label, options, value, onChange }: Choice<Option>) {
+export function Select<Option extends string>({
+  label,
+  options,
+  value,
+  textOf = String,
+  onChange,
+}: Choice<Option> & { readonly textOf?: (option: Option) => string }) {
   return (
     <select
       aria-label={label}
@@ -71,7 +77,7 @@ export function Select<Option extends string>({ label, options, value, onChange 
     >
       {options.map((option) => (
         <option key={option} value={option}>
-          {option}
+          {textOf(option)}
         </option>
       ))}
     </select>
@@ -95,26 +101,23 @@ export function Check({
   );
 }
 
-/** Scrolls to the top of the card that contains the clicked button. The paging buttons below a list call it. */
-export function showStartOfList({ currentTarget }: Event): void {
-  const card = currentTarget instanceof Element ? currentTarget.closest('.card') : null;
-  card?.scrollTo(0, 0);
-  if (card && card.getBoundingClientRect().top < 0) card.scrollIntoView();
-}
-
 /** The footer of a list in pages. `cursors` has the cursor of each page after the first, up to the shown one. */
-export function Pages({
+export function Pages<Cursor>({
   cursors,
   next,
+  labels = ['Previous', 'Next'],
   onChange,
 }: {
-  readonly cursors: readonly string[];
-  readonly next: string | null;
-  readonly onChange: (cursors: readonly string[]) => void;
+  readonly cursors: readonly Cursor[];
+  readonly next: Cursor | null;
+  readonly labels?: readonly [back: string, forward: string];
+  readonly onChange: (cursors: readonly Cursor[]) => void;
 }) {
   if (cursors.length === 0 && next === null) return null;
-  const turn = (event: Event, to: readonly string[]): void => {
-    showStartOfList(event);
+  const turn = ({ currentTarget }: Event, to: readonly Cursor[]): void => {
+    const card = currentTarget instanceof Element ? currentTarget.closest('.card') : null;
+    card?.scrollTo(0, 0);
+    if (card && card.getBoundingClientRect().top < 0) card.scrollIntoView();
     onChange(to);
   };
   return (
@@ -125,14 +128,14 @@ export function Pages({
         disabled={cursors.length === 0}
         onClick={(event) => turn(event, cursors.slice(0, -1))}
       >
-        Previous
+        {labels[0]}
       </button>
       <button
         type="button"
         disabled={next === null}
-        onClick={(event) => next && turn(event, [...cursors, next])}
+        onClick={(event) => next !== null && next !== cursors.at(-1) && turn(event, [...cursors, next])}
       >
-        Next
+        {labels[1]}
       </button>
     </footer>
   );

@@ -1,10 +1,10 @@
 import { structuredPatch } from 'diff';
 import { useMemo, useState } from 'preact/hooks';
 import { type Difference, isSecret, signOf } from '../../shared/differences.ts';
-import { ruleText } from '../../shared/text.ts';
+import { plural, ruleText } from '../../shared/text.ts';
 import { labelOf } from '../state/wording.ts';
 import { Secret } from './secret.tsx';
-import { count, printableLines, Text } from './text.tsx';
+import { printableLines, Text } from './text.tsx';
 
 /** Longer values are compared line by line, and shown in full. */
 const MAX_INLINE_CHARACTERS = 120;
@@ -59,7 +59,7 @@ function More({
   if (left <= 0) return null;
   return (
     <button type="button" class="more" onClick={onClick}>
-      {count(left, noun)}…
+      {plural(left, noun)}…
     </button>
   );
 }
@@ -82,13 +82,7 @@ function Row({ difference, isBrief }: { readonly difference: LinkedDifference; r
       <span class={`sign ${KINDS[sign]}`} role="img" aria-label={KINDS[sign]}>
         {sign}
       </span>
-      {link === undefined ? (
-        <Text of={label} />
-      ) : (
-        <a href={link}>
-          <Text of={label} />
-        </a>
-      )}
+      <Text of={label} link={link} />
       {isSecret(difference) ? <Secret of={`${from} ${to}`}>{change}</Secret> : change}
     </li>
   );

@@ -1,9 +1,9 @@
 import type { ComponentChildren, JSX, Ref } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { plural } from '../../shared/text.ts';
 import { applyEdit, normalized } from './carriage-returns.ts';
 import { type Input, VERBATIM } from './controls.tsx';
 import { findLengthError } from './limits.ts';
-import { count } from './text.tsx';
 
 // Typed text goes through these components, because plain fields change it unnoticed: a browser cuts pasted text at
 // `maxlength`, and a text area drops carriage returns.
@@ -99,7 +99,7 @@ export function TextArea({ value, onInput, keepsCarriageReturns, area = null, ..
       />
       {carriageReturns > 0 && (
         <p class="row warn" role="status">
-          The text has {count(carriageReturns, 'carriage return')}, as in Windows line ends. They are stored
+          The text has {plural(carriageReturns, 'carriage return')}, as in Windows line ends. They are stored
           too.
           <button type="button" onClick={() => onInput(normalized(value))}>
             Use line feeds only

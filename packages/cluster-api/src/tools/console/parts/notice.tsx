@@ -1,10 +1,11 @@
 import { MetadError, type UnresponsiveNode } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
+import { plural } from '../../shared/text.ts';
 import type { Read } from '../state/use-read.ts';
 import { errorText } from '../state/wording.ts';
 import { Icon, type IconName } from './icon.tsx';
 import { Secret } from './secret.tsx';
-import { count, shortened } from './text.tsx';
+import { shortened } from './text.tsx';
 
 const MAX_REASONS = 3;
 const MAX_MESSAGE_CHARACTERS = 1000;
@@ -98,7 +99,7 @@ export function Failure({ error }: { readonly error: unknown }) {
 export function Warnings({ of, title }: { readonly of: readonly string[]; readonly title?: string }) {
   if (of.length === 0) return null;
   return (
-    <Notice tone="warn" title={title ?? count(of.length, 'warning')}>
+    <Notice tone="warn" title={title ?? plural(of.length, 'warning')}>
       <Secret of={of.join()}>
         {of.map((warning) => (
           <p key={warning} class="warning">

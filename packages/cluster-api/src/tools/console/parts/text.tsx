@@ -1,7 +1,7 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { conditionLabel, vmNameOf } from '../../shared/hosts/conditions.ts';
-import { ago, printable } from '../../shared/text.ts';
+import { ago, plural, printable } from '../../shared/text.ts';
 import { LINKS } from '../state/route.ts';
 import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -26,11 +26,12 @@ export function shortened(text: string, max = MAX_LINE_CHARACTERS): string {
   return text.length > max ? `${printable(text.slice(0, max))}…` : printable(text);
 }
 
-/** Untrusted text on one line. */
-export function Text({ of }: { readonly of: string }) {
-  if (of === '') return <span class="muted">(empty)</span>;
+/** Untrusted text on one line, optionally as a link. */
+export function Text({ of, link }: { readonly of: string; readonly link?: string | undefined }) {
   const text = shortened(of);
-  return <bdi class={text.length <= MAX_UNBROKEN_CHARACTERS ? 'mono short' : 'mono'}>{text}</bdi>;
+  const style = text.length <= MAX_UNBROKEN_CHARACTERS ? 'mono short' : 'mono';
+  const shown = of === '' ? <span class="muted">(empty)</span> : <bdi class={style}>{text}</bdi>;
+  return link === undefined ? shown : <a href={link}>{shown}</a>;
 }
 
 /** A value of the data on one line. It can be masked. */
@@ -53,7 +54,7 @@ export function Block({ of, label }: { readonly of: string; readonly label: stri
         <pre>{printableLines(shown)}</pre>
         {of === '' && <p class="muted">(empty)</p>}
         {left > 0 && (
-          <p class="muted">… and {count(left, 'more character')}. Use metadctl to see the full text.</p>
+          <p class="muted">… and {plural(left, 'more character')}. Use metadctl to see the full text.</p>
         )}
       </Secret>
     </section>
@@ -62,12 +63,8 @@ export function Block({ of, label }: { readonly of: string; readonly label: stri
 
 /** A link to a path on the page Data. It is plain text if the token may not read the path. */
 export function DataLink({ path, text = path }: { readonly path: string; readonly text?: string }) {
-  if (!mayAccess(useSession().scopes, 'read', canonicalPath(path))) return <Text of={text} />;
-  return (
-    <a href={LINKS.data(path)}>
-      <Text of={text} />
-    </a>
-  );
+  const mayRead = mayAccess(useSession().scopes, 'read', canonicalPath(path));
+  return <Text of={text} link={mayRead ? LINKS.data(path) : undefined} />;
 }
 
 /** Links to profiles, in their order. */
@@ -75,9 +72,7 @@ export function ProfileLinks({ of }: { readonly of: readonly string[] }) {
   return of.map((name, i) => (
     <span key={name} class="profile">
       {i > 0 && ', '}
-      <a href={LINKS.profile(name)}>
-        <Text of={name} />
-      </a>
+      <Text of={name} link={LINKS.profile(name)} />
     </span>
   ));
 }
@@ -100,20 +95,11 @@ export function EnrolledLabel({ of: host }: { readonly of: ManagedHost }) {
 }
 
 export function GatewayLink({ name }: { readonly name: string }) {
-  return (
-    <a href={LINKS.gateway(name)}>
-      <Text of={name} />
-    </a>
-  );
+  return <Text of={name} link={LINKS.gateway(name)} />;
 }
 
 /** Sorts paths and names with their numbers in numeric order: `/list/9` comes before `/list/10`. */
 export const comparePaths = new Intl.Collator('en', { numeric: true }).compare;
-
-/** Formats a number with its noun: `1 host`, `1,200 hosts`. */
-export function count(number: number, noun: string): string {
-  return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;
-}
 
 export function Time({ iso }: { readonly iso: string }) {
   return <time dateTime={iso}>{`${iso.slice(0, 10)} ${iso.slice(11, 19)} UTC`}</time>;

@@ -1,7 +1,6 @@
 import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
-import { Review } from '../changes/review.tsx';
 import { type ProfileDraft, planDraft } from '../hosts/profile-plans.ts';
 import { Check } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
@@ -27,25 +26,21 @@ export function ProfileEditor({
   const merges = present?.merge ?? false;
   const [name, tenant] = [draft.name.trim(), draft.tenant?.trim()];
   const presentTenant = present?.tenant ?? '';
-  const review = (close: () => void) => (
-    <Review
-      title={`${isNew ? 'Add' : 'Change'} ${name}?`}
-      words={isNew ? ['Add the profile', 'Added the profile'] : ['Save', 'Saved the profile']}
-      plan={(context) => planDraft({ ...draft, name, tenant }, context)}
-      onDone={() => {
-        onChange(null);
-        navigate(LINKS.profile(name));
-      }}
-      onClose={close}
-    />
-  );
   return (
     <FormCard
       title={isNew ? 'The new profile' : 'Edit the profile'}
       isChanged={
         isNew ? name !== '' : (tenant ?? presentTenant) !== presentTenant || (merge ?? merges) !== merges
       }
-      review={review}
+      review={{
+        title: `${isNew ? 'Add' : 'Change'} ${name}?`,
+        words: isNew ? ['Add the profile', 'Added the profile'] : ['Save', 'Saved the profile'],
+        plan: (context) => planDraft({ ...draft, name, tenant }, context),
+        onDone: () => {
+          onChange(null);
+          navigate(LINKS.profile(name));
+        },
+      }}
       onDiscard={() => onChange(null)}
     >
       {isNew && (

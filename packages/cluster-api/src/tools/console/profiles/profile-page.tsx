@@ -2,6 +2,7 @@ import { profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { enrollmentProfilesOf, readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
+import { plural } from '../../shared/text.ts';
 import { BootFiles } from '../hosts/boot-files.tsx';
 import { FileEditor, useFileDraft } from '../hosts/edit-boot-file.tsx';
 import { Removal } from '../hosts/edit-host.tsx';
@@ -10,7 +11,7 @@ import { type ProfileDraft, planProfileRemoval } from '../hosts/profile-plans.ts
 import { Pages } from '../parts/controls.tsx';
 import { Card, Facts, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
-import { count, DataLink, EnrolledLabel, MachineLink, shortened, Text, Value } from '../parts/text.tsx';
+import { DataLink, EnrolledLabel, MachineLink, shortened, Text, Value } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS } from '../state/route.ts';
 import { hasScope, mayAccess } from '../state/scopes.ts';
@@ -123,7 +124,7 @@ function Details({ of: { name, tenant, merge, hosts } }: { readonly of: ManagedP
               </a>
             ) : null,
           ],
-          [hosts > PAGE_HOSTS ? count(hosts, 'host') : 'Hosts', hosts === 0 ? 'none' : links],
+          [hosts > PAGE_HOSTS ? plural(hosts, 'host') : 'Hosts', hosts === 0 ? 'none' : links],
         ]}
       />
       <Pages cursors={cursors} next={value?.cursor ?? null} onChange={setCursors} />

@@ -1,8 +1,9 @@
+import { plural } from '../../shared/text.ts';
 import type { ProfileDraft } from '../hosts/profile-plans.ts';
 import { Icon } from '../parts/icon.tsx';
 import { PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
-import { count, ProfileLinks, Text } from '../parts/text.tsx';
+import { ProfileLinks, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -52,7 +53,7 @@ export function ProfilesPage() {
                 </Table>
                 {cursor !== null && (
                   <footer class="muted">
-                    Showing the first {count(items.length, 'profile')}. Run metadctl profile list to see all
+                    Showing the first {plural(items.length, 'profile')}. Run metadctl profile list to see all
                     of them.
                   </footer>
                 )}
