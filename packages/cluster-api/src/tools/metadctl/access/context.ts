@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 import { type Context, ContextFile } from '../framework/context-file.ts';
 import {
   addConnectionOptions,
@@ -26,7 +26,7 @@ export function contextCommand({ print }: ProgramOptions): Command {
     .action(async (name: string, { force, ...flags }: ConnectionFlags & { force?: true }) => {
       const file = new ContextFile();
       if (file.contexts.has(name) && force !== true)
-        throw new CommandError(`there is already a context ${name}; replace it with --force`, EXIT.conflict);
+        throw conflict(`there is already a context ${name}; replace it with --force`);
       // Finds missing files and invalid addresses now, not at the first use.
       connectionOf(flags);
       await file.set(name, withAbsolutePaths(flags));

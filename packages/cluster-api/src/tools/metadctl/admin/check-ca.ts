@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { stateOf } from '../../shared/gateway-checks.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { certificatesIn } from '../gateways/gateway.ts';
@@ -91,7 +91,7 @@ function fingerprintsIn(file: string): string[] {
       if (!ca) throw new Error('it is not a CA certificate');
       return fingerprint256.replaceAll(':', '').toLowerCase();
     } catch (error) {
-      throw new CommandError(`${file} has an invalid certificate: ${reasonOf(error)}`, EXIT.usage);
+      throw usageError(`${file} has an invalid certificate: ${reasonOf(error)}`);
     }
   });
 }

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { type ClusterView, isStatusHidden, listNodes, type Member } from '../../shared/cluster-view.ts';
 import { having, resultOf } from '../../shared/comparisons.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, unavailable, usageError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
@@ -44,7 +44,7 @@ export function checkDataCommand(): Command {
     .option('--dry_run', 'With --trust: only show which nodes would have their data replaced')
     .action((flags: CheckFlags, command: Command) => {
       if (flags.trust === undefined && (flags.yes || flags.dry_run))
-        throw new CommandError('--yes and --dry-run need --trust', EXIT.usage);
+        throw usageError('--yes and --dry-run need --trust');
       return withClient(command, (session) => checkData(flags, session));
     });
 }
@@ -52,10 +52,7 @@ export function checkDataCommand(): Command {
 async function checkData({ trust, ...flags }: CheckFlags, session: ManageSession): Promise<void> {
   const before = await readCluster(session.client.cluster, { signal: session.signal });
   if (trust !== undefined && !before.voters.includes(trust))
-    throw new CommandError(
-      `--trust: node ${trust} is not a voter; the voters are ${before.voters.join(', ')}`,
-      EXIT.usage,
-    );
+    throw usageError(`--trust: node ${trust} is not a voter; the voters are ${before.voters.join(', ')}`);
   const checked = await compare(session);
   if (trust === undefined) return report(checked, session);
   const isDecided = !['disputed', 'incomplete'].includes(resultOf(checked.comparison, checked.view));
@@ -175,8 +172,7 @@ async function waitForRepairs(replaced: readonly Member[], { client, signal }: M
     {
       signal,
       patienceMs: REPAIR_PATIENCE_MS,
-      giveUp: (obstacle) =>
-        new CommandError(`still ${obstacle}; run metadctl check health`, EXIT.unavailable),
+      giveUp: (obstacle) => unavailable(`still ${obstacle}; run metadctl check health`),
     },
   );
 }

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound, unavailable, usageError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
@@ -58,10 +58,7 @@ export function eraseCommand(): Command {
 function pathOf(path: string | undefined, host: string | undefined): string {
   if (host === undefined && path?.startsWith('/')) return path;
   if (path === undefined && host !== undefined && !/^\.{0,2}$|\//.test(host)) return dataPathOf(host);
-  throw new CommandError(
-    'specify either a path that starts with "/", or a host with --host NAME',
-    EXIT.usage,
-  );
+  throw usageError('specify either a path that starts with "/", or a host with --host NAME');
 }
 
 async function erase(path: string, flags: EraseFlags, session: ManageSession): Promise<void> {
@@ -69,9 +66,8 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   const preview = await client.previewErase(path, { signal });
   const hidden = await findHidden(preview, session);
   if (preview.versions === 0 && !preview.present && !flags.force)
-    throw new CommandError(
+    throw notFound(
       `nothing was erased, because ${printable(preview.path)} has no current value, and no old value in the history; check the spelling. A value that has left the history may still be in the nodes' files; to erase it there, add --force`,
-      EXIT.notFound,
     );
   if (preview.present)
     warn(
@@ -101,9 +97,8 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   const advice = unfinishedMembers.some(hasOldData)
     ? 'Delete the folders with earlier data, which metadctl status also lists. Each node completes the rest of the erase'
     : 'Each node completes the erase';
-  throw new CommandError(
+  throw unavailable(
     `${listNodes(unfinishedMembers)} may still have the values. ${advice} automatically as soon as it can; watch metadctl status. Nodes that were removed from the cluster keep their copies`,
-    EXIT.unavailable,
   );
 }
 

@@ -3,7 +3,7 @@ import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { formatSpan, printable, shortTime } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, statusOf, usageError } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
@@ -138,10 +138,7 @@ const checkExpiry = checked(
  */
 function checkId(text: string): string {
   if (/^[\da-f]{12}$/.test(text)) return text;
-  throw new CommandError(
-    'expected the 12 hex digits of an invitation; see metadctl invitation list',
-    EXIT.usage,
-  );
+  throw usageError('expected the 12 hex digits of an invitation; see metadctl invitation list');
 }
 
 function describeCreated({ id, invitation, uses, expires, addresses }: NewInvitation): string {

@@ -17,7 +17,7 @@ import {
 import { findNonMemberFault } from '../../shared/health.ts';
 import { checkMembers, NOT_CAUGHT_UP, STATUS_HIDDEN } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, notFound, statusOf, unavailable } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
 import { readValidInvitations, refuseInvited } from './invitations.ts';
@@ -277,7 +277,7 @@ export class MemberChanges {
       const reason = found
         ? `${found.fault}; ${found.remedy}`
         : `node ${id} can't be reached; start it, or resume it if it is paused`;
-      throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
+      throw unavailable(printable(`${reason}, and repeat this command`));
     });
     const hiddenStatusFault = isLeaderStatusHidden(last) ? checkMembers(STATUS_HIDDEN, last) : null;
     if (hiddenStatusFault !== null)
@@ -312,11 +312,10 @@ export class MemberChanges {
         this.#session.warn(`${describeTolerance(view)}; waiting up to ${PATIENCE_MS / 1000} s for a leader`);
       }
       if (performance.now() - startedAt < PATIENCE_MS) return 'waiting for a leader';
-      throw new CommandError(
+      throw unavailable(
         leader === null
           ? 'the cluster has no leader; start a majority of the voters'
           : `node ${asked.id} has no contact with the leader; specify node ${leader.id} with --endpoints`,
-        EXIT.unavailable,
       );
     });
   }
@@ -373,10 +372,7 @@ function findMember({ members, invited }: ClusterView, id: number): Member | und
 function expectMember(view: ClusterView, id: number): Member {
   const member = findMember(view, id);
   if (member !== undefined) return member;
-  throw new CommandError(
-    `node ${id} is not a member; add it with metadctl member add ${id} ADDRESS`,
-    EXIT.notFound,
-  );
+  throw notFound(`node ${id} is not a member; add it with metadctl member add ${id} ADDRESS`);
 }
 
 function withVoter(view: ClusterView, id: number): readonly number[] {

@@ -2,7 +2,7 @@ import type { ClusterStatus } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { members } from '../../../common/values/values.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { statusOf, unavailable } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { refuseInvited } from './invitations.ts';
@@ -89,10 +89,7 @@ async function waitUntilRecorded(addresses: Addresses, { client, signal }: Manag
       signal,
       patienceMs: PATIENCE_MS,
       giveUp: () =>
-        new CommandError(
-          `no leader has recorded the addresses yet. The nodes continue to try. ${advice()}`,
-          EXIT.unavailable,
-        ),
+        unavailable(`no leader has recorded the addresses yet. The nodes continue to try. ${advice()}`),
     },
   );
 }

@@ -1,7 +1,7 @@
 import { type CallOptions, type ManagedCluster, MetadError } from '@metad/metad-api/client';
 import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
 import { findUpgradeFault } from '../../shared/health.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, unavailable } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { type ClusterSplit, type EndpointStatus, findSplit } from '../framework/same-cluster-check.ts';
@@ -44,9 +44,8 @@ export async function readStartingCluster(
       signal,
       patienceMs: START_PATIENCE_MS,
       giveUp: (obstacle) =>
-        new CommandError(
+        unavailable(
           `no reachable node belongs to a cluster, after ${START_PATIENCE_MS / 1000} s of ${obstacle}; start a node that is a member of the cluster`,
-          EXIT.unavailable,
         ),
     },
   );

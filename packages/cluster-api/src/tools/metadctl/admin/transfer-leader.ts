@@ -4,7 +4,7 @@ import { SETTINGS } from '../../../server/for-tools.ts';
 import { findPreferredVoter, listNodes } from '../../shared/cluster-view.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, unavailable } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { manageCommand } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
@@ -41,9 +41,8 @@ export function transferLeaderCommand(): Command {
         // The wait below shows whether another node has become the leader.
         if (id === undefined) return;
         const reason = printable(reasonOf(error)).replace('the write may', 'the transfer may');
-        throw new CommandError(
+        throw unavailable(
           `could not confirm that node ${id} became the leader: ${reason}. Run metadctl status to see which node leads, and whether node ${id} responds`,
-          EXIT.unavailable,
         );
       });
       const { current_leader: next } = await waitUntil(

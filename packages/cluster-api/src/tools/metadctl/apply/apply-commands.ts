@@ -1,7 +1,7 @@
 import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { collect, parseNetwork, parseWrittenPath } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { EXIT, usageError } from '../framework/command-error.ts';
 import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { EXPOSE } from '../hosts/grant-flags.ts';
 import { TAKE_DATA } from '../hosts/host-flags.ts';
@@ -152,8 +152,7 @@ export function applyCommand(): Command {
     )
     .addHelpText('after', APPLY_NOTES)
     .action(async (source: string, flags: ApplyFlags & InputFlags, command: Command) => {
-      if (flags.exit_code && !flags.dry_run)
-        throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
+      if (flags.exit_code && !flags.dry_run) throw usageError('--exit-code needs --dry-run');
       const { apply, readDesiredState } = await import('./apply.ts');
       // Only the cluster can tell which rows have an unknown profile. Other input is checked before connecting.
       const desired = flags.skip_invalid && flags.profile_column ? null : readDesiredState(source, flags);

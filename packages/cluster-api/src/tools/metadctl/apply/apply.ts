@@ -9,7 +9,7 @@ import { CLOUD_INIT, DesiredState } from '../desired-state/desired-state.ts';
 import { readFolder } from '../desired-state/read-folder.ts';
 import { addSections } from '../desired-state/read-sections.ts';
 import { addTable, type TableFlags } from '../desired-state/read-table.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, usageError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
@@ -73,9 +73,8 @@ export function readDesiredState(source: string, flags: InputFlags = {}): Desire
   }
   const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
   if (flag !== undefined && desired.columnNotes.length === 0)
-    throw new CommandError(
+    throw usageError(
       `--${flag.replaceAll('_', '-')} applies only to CSV tables, but ${name} does not contain one`,
-      EXIT.usage,
     );
   // With --prune, a wrong folder or a truncated file would remove everything.
   if (desired.isEmpty) {

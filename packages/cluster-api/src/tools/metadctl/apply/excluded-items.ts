@@ -1,7 +1,7 @@
 import { parentOf } from '@metad/kv-store/internal';
 import { matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 
 // `export --exclude` can leave a value inside a list item out of the files, such as /users/0/password. A list item is
 // stored under its index, and `apply` never touches an excluded value. So if the files reorder the list, the password
@@ -40,12 +40,11 @@ export function checkExcludedItems({ data, exclude, locations }: DesiredState, a
             `a new item of ${list} inherits the existing value at ${value}, which is excluded from the files`,
           );
       } else if (!isSameItem(from, to, isUnique))
-        throw new CommandError(
+        throw conflict(
           locations.locate(
             list,
             `the files remove, move or replace item ${position} of the list ${list}, but the value ${value} is excluded from the files and would stay in place; change the list with metadctl edit ${list}, and export it again`,
           ),
-          EXIT.conflict,
         );
     }
   }

@@ -18,7 +18,7 @@ import { bootOwnerOf, CLOUD_INIT, DesiredState } from '../desired-state/desired-
 import { listFolder, UNFINISHED } from '../desired-state/list-folder.ts';
 import { addSection } from '../desired-state/read-sections.ts';
 import { unknownFields } from '../desired-state/setting-schemas.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, notFound } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { type ActualState, type ReadScope, readActualState } from './actual-state.ts';
 import { possiblyEnrolledOwner } from './enrolled-data.ts';
@@ -35,14 +35,12 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const old = listFolder(folder).files.map((names) => names.join('/'));
   const foreign = old.find((name) => !isExported(name));
   if (foreign !== undefined)
-    throw new CommandError(
+    throw conflict(
       `${join(folder, foreign)} is not from an export, and would be lost if you exported to this folder; move it away, or export to an empty folder`,
-      EXIT.conflict,
     );
   if (old.length > 0 && !flags.force)
-    throw new CommandError(
+    throw conflict(
       `${join(folder, old[0] ?? '')} exists; to replace or remove ${plural(old.length, 'file')} of an earlier export, add --force`,
-      EXIT.conflict,
     );
   const exclude = [...new Set([...earlierExclusions(folder, old), ...(flags.exclude ?? [])])];
   const wantsBootFiles: ReadScope['wantsBootFiles'] = (_, host) =>
@@ -109,9 +107,8 @@ function expectMatches(patterns: readonly string[], { values, bootFiles }: Actua
   const paths = [...values.keys(), ...bootFilePathsOf(bootFiles)];
   const idle = patterns.find((pattern) => pattern !== CLOUD_INIT && !paths.some(matcherOf([pattern])));
   if (idle !== undefined)
-    throw new CommandError(
+    throw notFound(
       `nothing was exported, because --exclude ${printable(idle)} matches no value; correct the path, or omit the option. To exclude values that do not exist yet, add the path to exclude.yaml after the export. To omit the boot files, pass --exclude cloud-init`,
-      EXIT.notFound,
     );
 }
 
@@ -119,9 +116,8 @@ function expectMatches(patterns: readonly string[], { values, bootFiles }: Actua
 function expectNoExcludedBootFile(exclude: readonly string[], { bootFiles }: ActualState): void {
   const path = bootFilePathsOf(bootFiles).find(matcherOf(exclude));
   if (path !== undefined)
-    throw new CommandError(
+    throw conflict(
       `nothing was exported, because an excluded path covers the boot file ${printable(path)}, but boot files can only be omitted all together; add --exclude cloud-init, or exclude a narrower path`,
-      EXIT.conflict,
     );
 }
 

@@ -6,7 +6,7 @@ import { findUncovered, type Uncovered } from '../../shared/hidden-values.ts';
 import { deletionOf, mergeOf } from '../../shared/values.ts';
 import { matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
 import { possiblyEnrolledOwner } from './enrolled-data.ts';
@@ -199,9 +199,8 @@ function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: 
   const advice = isRemovable
     ? `delete them, or use metadctl apply with --prune ${path}`
     : '--prune cannot remove them, because some are excluded or belong to an enrolled (automatically registered) host';
-  return new CommandError(
+  return conflict(
     locations.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
-    EXIT.conflict,
   );
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../../shared/hosts/held-networks.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, type ReadScope, readActualState, rootsOf } from './actual-state.ts';
@@ -227,12 +227,11 @@ function expectUsableSessions({ hosts, networks, locations }: DesiredState): voi
   for (const [name, { addresses = [], settings }] of hosts) {
     const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
     if (network !== undefined && settings?.session === 'required')
-      throw new CommandError(
+      throw conflict(
         locations.locate(
           `hosts/${name}`,
           `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
         ),
-        EXIT.conflict,
       );
   }
 }

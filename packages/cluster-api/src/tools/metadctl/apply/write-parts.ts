@@ -2,7 +2,7 @@ import type { WriteResult } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
 import { withoutOperation } from '../../shared/error-texts.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, partProgress } from '../framework/progress.ts';
 import type { Plan } from './plan.ts';
@@ -53,10 +53,7 @@ export async function writeParts(
       if (wasSentEarly && next?.status !== 'fulfilled') continue;
       const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
       if (plan === null || !hasOnlyApprovedChanges(plan, approved))
-        throw new CommandError(
-          'somebody else has changed data that this plan affects in the meantime',
-          EXIT.conflict,
-        );
+        throw conflict('somebody else has changed data that this plan affects in the meantime');
       [version, remaining] = [plan.version, plan.parts];
     }
     return results;
@@ -100,7 +97,7 @@ export function explainFailure(
   const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
   const none = isRefused ? 'nothing was written' : 'run the command again';
   const message = `${withoutOperation(error)}; ${results.length > 0 ? done : none}`;
-  if (statusOf(error) === 409) return new CommandError(printable(message), EXIT.conflict);
+  if (statusOf(error) === 409) return conflict(printable(message));
   error.message = message;
   return error;
 }

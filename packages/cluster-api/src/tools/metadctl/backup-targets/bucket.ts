@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { PassThrough, type Readable } from 'node:stream';
 import { StoreError } from '@metad/kv-store';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import {
   type BackupTarget,
   type TargetFile,
@@ -43,16 +43,12 @@ export class Bucket implements BackupTarget {
   constructor(url: string, signal: AbortSignal) {
     const [, bucket, path = ''] = /^s3:\/\/([a-z\d][\w.-]{1,254})(?:\/(.*))?$/i.exec(url) ?? [];
     if (bucket === undefined)
-      throw new CommandError(
-        'expected a path or s3://BUCKET/PREFIX; other URLs are not supported',
-        EXIT.usage,
-      );
+      throw usageError('expected a path or s3://BUCKET/PREFIX; other URLs are not supported');
     this.#prefix = path === '' ? '' : path.replace(/\/?$/, '/');
     // Servers and URL parsers disagree about such keys.
     if (/(?:^|\/)\.{0,2}\/|\p{C}/u.test(this.#prefix) || Buffer.byteLength(this.#prefix) > MAX_PREFIX_BYTES)
-      throw new CommandError(
+      throw usageError(
         `s3://${bucket}: a prefix must have at most ${MAX_PREFIX_BYTES} bytes, no control characters, and no part that is empty, "." or ".."`,
-        EXIT.usage,
       );
     this.location = `s3://${bucket}/${this.#prefix}`;
     this.#server = s3ServerOf(readS3Settings(bucket, process.env), signal);

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 
 // Chooses the proxy for a bucket, as curl does. Node.js then speaks to it. Node.js could also choose, but it would
 // silently ignore a proxy without a scheme, and in NO_PROXY both ranges and the subdomains of a plain name.
@@ -23,10 +23,9 @@ export function proxyFor(endpoint: URL, env: NodeJS.ProcessEnv): S3Proxy | undef
   const url = URL.parse(text.includes('://') ? text : `http://${text}`);
   // A path means that a `/` in the password has ended the host, so even the origin would show a part of the secret.
   if (url !== null && /^https?:$/.test(url.protocol) && isPlain(url)) return { url, variable };
-  throw new CommandError(
+  throw usageError(
     `${variable}: expected http://HOST:PORT or https://HOST:PORT, with an optional percent-encoded USER:PASSWORD@; ` +
       `or add ${endpoint.hostname} to NO_PROXY`,
-    EXIT.usage,
   );
 }
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { readUserBytes } from '../../../common/files/user-file.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import { proxyFor, type S3Proxy } from './s3-proxy.ts';
 
 export interface S3Settings {
@@ -118,5 +118,5 @@ function baseOf(bucket: string, given: URL | undefined, region: string, env: Nod
 }
 
 function invalid(message: string): CommandError {
-  return new CommandError(message, EXIT.usage);
+  return usageError(message);
 }

@@ -2,7 +2,7 @@ import { StoreError } from '@metad/kv-store';
 import type { Decrypt } from '../../../common/backup-streams/unpack.ts';
 import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 
 // Encrypts and decrypts backups with age (age-encryption.org). In its terms, a recipient is a public key, and an
 // identity is a private key.
@@ -24,8 +24,7 @@ const MAX_HEADER_BYTES = 1024 * 1024;
 export async function encrypterFor(texts: readonly string[]): Promise<Encrypt> {
   const { Encrypter } = await import('age-encryption');
   const recipients = new Set(texts.flatMap((text) => text.match(/[^\s,]+/g) ?? ['']));
-  if (recipients.size > MAX_RECIPIENTS)
-    throw new CommandError(`--recipient: at most ${MAX_RECIPIENTS} keys`, EXIT.usage);
+  if (recipients.size > MAX_RECIPIENTS) throw usageError(`--recipient: at most ${MAX_RECIPIENTS} keys`);
   const encrypter = new Encrypter();
   for (const recipient of recipients) {
     try {
@@ -33,7 +32,7 @@ export async function encrypterFor(texts: readonly string[]): Promise<Encrypt> {
       // Some invalid keys fail only when they are used.
       await encrypter.encrypt('');
     } catch {
-      throw new CommandError(`--recipient: ${describeWrongRecipient(recipient)}`, EXIT.usage);
+      throw usageError(`--recipient: ${describeWrongRecipient(recipient)}`);
     }
   }
   return async function* (plain) {

@@ -6,7 +6,7 @@ import { integer } from '../../../common/values/values.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { isDirectory, isUrl, withFileErrors } from '../backup-targets/backup-target.ts';
 import { Folder } from '../backup-targets/folder.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
   connectionFlagsOf,
@@ -151,25 +151,20 @@ async function backUpTo(
     warn,
     show,
   } = session;
-  if (flags.salvage && flags.from_state === undefined)
-    throw new CommandError('--salvage needs --from-state', EXIT.usage);
+  if (flags.salvage && flags.from_state === undefined) throw usageError('--salvage needs --from-state');
   if (flags.identity !== undefined && flags.from_survivors === undefined)
-    throw new CommandError('--identity needs --from-survivors', EXIT.usage);
+    throw usageError('--identity needs --from-survivors');
   const [offlineFlag, otherFlag] = OFFLINE_FLAGS.filter((name) => flags[name] !== undefined);
   if (otherFlag !== undefined)
-    throw new CommandError(
-      withHyphens(`pass either --${offlineFlag} or --${otherFlag}, not both`),
-      EXIT.usage,
-    );
+    throw usageError(withHyphens(`pass either --${offlineFlag} or --${otherFlag}, not both`));
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
   const encrypt = recipient && (await encrypterFor(recipient));
   if (!isUrl(destination) && !destination.endsWith('/') && !isDirectory(destination)) {
     if (flags.keep !== undefined || everyMs !== undefined || place !== undefined)
-      throw new CommandError(
+      throw usageError(
         `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; to create a folder, add a trailing /`,
-        EXIT.usage,
       );
     const saving = { file: destination, replaces: force, encrypt, signal, output, print };
     if (flags.from_state !== undefined)
@@ -185,21 +180,18 @@ async function backUpTo(
     return backUp(cluster, { ...saving, local, warn });
   }
   if (offlineFlag !== undefined)
-    throw new CommandError(
+    throw usageError(
       withHyphens(`--${offlineFlag} needs a file or a pipe as the target, not a folder or a bucket`),
-      EXIT.usage,
     );
   if (isUrl(destination) && OBJECT_URL.test(destination))
-    throw new CommandError(
+    throw usageError(
       'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX, without a file name. If your prefix really ends in .backup, .gz or .age, end it in /',
-      EXIT.usage,
     );
   const target = targetAt(destination, { interruption: () => signal });
   if (target instanceof Folder) target.create();
   else if (!encrypt && !flags.unencrypted)
-    throw new CommandError(
+    throw usageError(
       'anyone who can read the bucket could read all data, including secrets; pass --recipient with a public key from age-keygen, or --unencrypted to accept that',
-      EXIT.usage,
     );
   const report = await backUpToTarget({
     cluster,
@@ -223,9 +215,8 @@ const LIKE_SUBCOMMAND =
 
 function parseDestination(text: string): string {
   if (!LIKE_SUBCOMMAND.test(text)) return text;
-  throw new CommandError(
+  throw usageError(
     `backup has no subcommand "${text}"; metadctl backup --help lists the related commands. To write a backup of all data, including secrets, to a file with that name, pass ./${text}`,
-    EXIT.usage,
   );
 }
 

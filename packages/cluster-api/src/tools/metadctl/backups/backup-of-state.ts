@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buildSnapshot, isFull, replayDirectory, type Survivor } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { readQuarantineCause } from '../../../server/for-tools.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
 
 /**
@@ -18,7 +18,7 @@ export function stateFileSource(
   salvages = false,
 ): BackupSource {
   if (!statSync(stateFile, { throwIfNoEntry: false })?.isFile())
-    throw new CommandError(`--from-state: ${stateFile} is not a file`, EXIT.usage);
+    throw usageError(`--from-state: ${stateFile} is not a file`);
   return {
     withBackup: (read) =>
       withTemporaryCopy({ name: stateFile }, (to) => {
@@ -42,7 +42,7 @@ export function stateFileSource(
 /** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */
 export function dataDirectorySource(dataDir: string, warn: (message: string) => void): BackupSource {
   if (!isDataDirectory(dataDir))
-    throw new CommandError(`--from-data-dir: ${dataDir} has no log.db that this user can access`, EXIT.usage);
+    throw usageError(`--from-data-dir: ${dataDir} has no log.db that this user can access`);
   return {
     withBackup: (read) =>
       withScratch(dataDir, (scratch) => {

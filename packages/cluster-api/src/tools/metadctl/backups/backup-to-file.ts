@@ -7,7 +7,7 @@ import { renameDurably } from '@metad/kv-store/internal';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { withFileErrors } from '../backup-targets/backup-target.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import { formatDocument, type OutputForm } from '../framework/output.ts';
 import type { Encrypt } from './age-encryption.ts';
 import { describeChecks, warningAbout } from './confirmation.ts';
@@ -110,7 +110,7 @@ async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Pr
   const fd = await withFileErrors(name, () => openOutput(file, signal));
   if (isatty(fd)) {
     const advice = 'redirect it, as in metadctl backup - | gzip > metad.backup.gz';
-    throw new CommandError(`${name} is a terminal, and a backup is binary; ${advice}`, EXIT.usage);
+    throw usageError(`${name} is a terminal, and a backup is binary; ${advice}`);
   }
   const output = await withFileErrors(name, () => writerOf(fd));
   const startedMs = performance.now();

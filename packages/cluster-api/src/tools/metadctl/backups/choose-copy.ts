@@ -1,7 +1,7 @@
 import type { SnapshotManifest } from '@metad/kv-store';
 import { findDifferences, hasWriteOf, type Survivor } from '@metad/kv-store/internal';
 import type { Membership } from '@metad/raft-core';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 
 // Chooses the copy of the data from which a cluster is recovered. Raft's rule for elections applies: the log whose last
 // entry has the highest term, and then the highest index, contains every committed entry of the other logs. The version
@@ -41,9 +41,8 @@ export function chooseCopy(copies: readonly Copy[]): Choice {
   clusters.delete(null);
   if (clusters.size > 1) {
     const list = [...clusters].map(([id, own]) => `${id} (${own.map(({ name }) => name).join(', ')})`);
-    throw new CommandError(
+    throw usageError(
       `the copies belong to different clusters: ${list.join(' and ')}; pass only those of the cluster that you want to recover`,
-      EXIT.usage,
     );
   }
   const [newest, ...rest] = copies.toSorted(byPreference);

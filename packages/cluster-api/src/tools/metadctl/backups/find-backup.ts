@@ -6,7 +6,7 @@ import { shortTime } from '../../shared/text.ts';
 import { type BackupTarget, isDirectory, isUrl } from '../backup-targets/backup-target.ts';
 import { Bucket } from '../backup-targets/bucket.ts';
 import { Folder } from '../backup-targets/folder.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { decrypterFor } from './age-encryption.ts';
 import {
@@ -75,11 +75,10 @@ export async function backupFinder(
   options: ProgramOptions,
 ): Promise<(source: string) => Promise<FoundBackup>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
-    throw new CommandError(
+    throw usageError(
       identity.includes('-')
         ? 'standard input can provide either a backup or a key; pass - only once'
         : 'standard input can provide only one backup; pass - only once',
-      EXIT.usage,
     );
   }
   const decrypt = identity.length === 0 ? undefined : await decrypterFor(identity);
@@ -88,9 +87,8 @@ export async function backupFinder(
     const [, parent, object] = (isUrl(source) && OBJECT_URL.exec(source)) || [];
     const isTarget = isUrl(source) ? object === undefined : isDirectory(source);
     if (!isTarget && cluster !== undefined)
-      throw new CommandError(
+      throw usageError(
         `--cluster selects among the backups in a folder or a bucket prefix, but ${source} is neither; omit --cluster`,
-        EXIT.usage,
       );
     if (!isTarget && !isUrl(source)) return { ...common, path: source };
     const target = targetAt(parent ?? source, options);

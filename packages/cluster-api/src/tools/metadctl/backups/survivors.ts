@@ -8,7 +8,7 @@ import { isStream } from '../../../common/backup-streams/descriptors.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import { isDirectory } from '../backup-targets/backup-target.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, EXIT, usageError } from '../framework/command-error.ts';
 import { type ConnectionFlags, type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { backUpDirectory, isDataDirectory, withScratch } from './backup-of-state.ts';
 import { type BackUpOptions, backUp } from './backup-to-file.ts';
@@ -33,13 +33,9 @@ export async function backUpSurvivors(
   access: SourceAccess,
   saving: BackUpOptions,
 ): Promise<void> {
-  if (sources.length > MAX_SOURCES)
-    throw new CommandError(`--from-survivors takes at most ${MAX_SOURCES} sources`, EXIT.usage);
+  if (sources.length > MAX_SOURCES) throw usageError(`--from-survivors takes at most ${MAX_SOURCES} sources`);
   if (isStream(saving.file))
-    throw new CommandError(
-      '--from-survivors needs a file as the target, because it may save several copies',
-      EXIT.usage,
-    );
+    throw usageError('--from-survivors needs a file as the target, because it may save several copies');
   // A script gets only the document of the backup on standard output.
   const say =
     saving.output === 'table' ? saving.print : (text: string) => void process.stderr.write(`${text}\n`);

@@ -5,7 +5,7 @@ import { type RecordedNode, votersOf } from '../access/cluster-record.ts';
 import { isUrl } from '../backup-targets/backup-target.ts';
 import { encrypterFor, recipientsOf } from '../backups/age-encryption.ts';
 import { backUp } from '../backups/backup-to-file.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, statusOf, usageError } from '../framework/command-error.ts';
 import { withConnection } from '../framework/manage-command.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import { connectionTo } from '../setup/form-cluster.ts';
@@ -46,14 +46,10 @@ export async function scheduleBackups(
   const before = (await findSchedule(machines, cluster)) ?? {};
   const target = named ?? before.TARGET;
   if (target === undefined)
-    throw new CommandError(
-      'no backup schedule exists yet; specify s3://BUCKET/PREFIX or a folder for the backups',
-      EXIT.usage,
-    );
+    throw usageError('no backup schedule exists yet; specify s3://BUCKET/PREFIX or a folder for the backups');
   if (HIDDEN_FOLDER.test(folderOf(target)))
-    throw new CommandError(
+    throw usageError(
       `the sandboxed metad-backup service can't write to ${target}; choose a folder such as /srv/metad`,
-      EXIT.usage,
     );
   const wanted: Schedule = {
     TARGET: target,
@@ -71,10 +67,7 @@ export async function scheduleBackups(
   const isOwn = recipient === undefined || (await opens(ownKey, recipient));
   const planned = isOwn || (await opens(flags.identity ?? [], recipient));
   if (flags.identity && !planned)
-    throw new CommandError(
-      '--identity: none of these keys could decrypt the backups; check --recipient',
-      EXIT.usage,
-    );
+    throw usageError('--identity: none of these keys could decrypt the backups; check --recipient');
   for (const machine of machines)
     await machine.run(SCRIPTS.trySchedule, { ACTION: 'check', FOLDER: folderOf(target) }, format(wanted, ''));
   const losesKey = !planned && (await opens(ownKey, before.RECIPIENT));
@@ -94,10 +87,7 @@ export async function scheduleBackups(
 function folderOf(target: string): string {
   if (isUrl(target)) return '';
   if (/^(\/[\w.+@:-]+)+\/?$/.test(target)) return target;
-  throw new CommandError(
-    `expected an absolute path of letters, digits and ._+@:-, not ${JSON.stringify(target)}`,
-    EXIT.usage,
-  );
+  throw usageError(`expected an absolute path of letters, digits and ._+@:-, not ${JSON.stringify(target)}`);
 }
 
 /** Whether a private key in these files opens a backup for `recipients`. */

@@ -7,7 +7,7 @@ import { daysOption } from '../access/cert.ts';
 import { readRecord, refuseDuringRestore } from '../access/cluster-record.ts';
 import { clusterOption, identityOption, parseKeep, parsePeriod } from '../backups/backup-commands.ts';
 import { trustBackupOption } from '../backups/confirm-restore.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { connectionFlagsOf, type ProgramOptions } from '../framework/manage-command.ts';
 import { withFlags } from '../setup/advice.ts';
@@ -173,7 +173,7 @@ export function clusterCommand(options: ProgramOptions): Command {
     .addHelpText('after', TWINS.restore)
     .action((source, addresses, flags) => {
       if ((source === undefined) !== (flags.abandon === true))
-        throw new CommandError('specify either a backup to restore or --abandon, but not both', EXIT.usage);
+        throw usageError('specify either a backup to restore or --abandon, but not both');
       return run(flags, (code, cluster) =>
         flags.abandon ? code.abandonRestore(cluster) : code.restore(source, addresses, flags, cluster),
       );

@@ -17,7 +17,7 @@ import {
   refuseDuringRestore,
 } from '../access/cluster-record.ts';
 import { readCluster } from '../admin/read-cluster.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, EXIT, unavailable } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { type ManageSession, type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
@@ -211,9 +211,8 @@ export class KnownCluster {
     advice = '',
   ): Promise<ClusterView> {
     const giveUp = (obstacle: string) =>
-      new CommandError(
+      unavailable(
         `${obstacle}${advice}. To see more, run metadctl check health; then run this command again`,
-        EXIT.unavailable,
       );
     const view = await waitUntil(
       () => this.view(),

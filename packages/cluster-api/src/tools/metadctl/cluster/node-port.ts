@@ -5,7 +5,7 @@ import type { TLSSocket } from 'node:tls';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import type { Holder } from '../access/cluster-record.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { unavailable } from '../framework/command-error.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { endpointOf } from '../setup/node-settings.ts';
 import { type KnownCluster, PATIENCE_MS } from './known-cluster.ts';
@@ -44,7 +44,7 @@ export async function waitForPort(
     }
   };
   const giveUp = (obstacle: string) =>
-    new CommandError(`${obstacle}; to see why, run journalctl --unit metad there`, EXIT.unavailable);
+    unavailable(`${obstacle}; to see why, run journalctl --unit metad there`);
   await waitUntil(ask, (found) => found && `${holder.address}: ${found}`, {
     signal,
     patienceMs: PATIENCE_MS,

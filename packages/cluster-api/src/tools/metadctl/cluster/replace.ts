@@ -1,6 +1,6 @@
 import type { RecordedNode } from '../access/cluster-record.ts';
 import { MemberChanges } from '../admin/member-changes.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound } from '../framework/command-error.ts';
 import { withNodesAt } from '../setup/cluster-plan.ts';
 import { waitForNodes } from '../setup/form-cluster.ts';
 import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from '../setup/node-settings.ts';
@@ -19,11 +19,7 @@ export async function replace(
 ): Promise<void> {
   const { machines, view } = await surveyWithQuorum(() => (newAddress ? [newAddress] : []), cluster);
   const old = [...cluster.record.nodes, ...(cluster.record.non_members ?? [])].find((node) => node.id === id);
-  if (old === undefined)
-    throw new CommandError(
-      `the cluster has no voter ${id}; metadctl status lists the members`,
-      EXIT.notFound,
-    );
+  if (old === undefined) throw notFound(`the cluster has no voter ${id}; metadctl status lists the members`);
   const address = newAddress ?? old.address;
   const { nodes, record } = withNodesAt([address], cluster.record, cluster.keys);
   const node = nodes[0] as RecordedNode;

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { readSurvivor } from '@metad/kv-store/internal';
 import { type RecordedNode, votersOf } from '../access/cluster-record.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, usageError } from '../framework/command-error.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import { findMember, updated, withMembers, withNodesAt } from '../setup/cluster-plan.ts';
 import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE, SETTINGS_FILE } from '../setup/node-settings.ts';
@@ -53,7 +53,7 @@ export async function restore(
     );
   const { record, isForced } = cluster;
   const addresses = named.length > 0 ? named : votersOf(record).map(({ address }) => address);
-  if (addresses.length === 0) throw new CommandError('specify the addresses of the voters', EXIT.usage);
+  if (addresses.length === 0) throw usageError('specify the addresses of the voters');
 
   const machines = await Machines.survey([...addresses, ...recorded], cluster);
   const continues = isSame && canContinue(machines, record, addresses);
@@ -147,7 +147,7 @@ async function begin(backup: Backup, machines: Machines, job: Job): Promise<bool
   if (flags.checksum === undefined && !cluster.flags.yes) {
     const advice = 'compare the checksum with the log of the job that made the backup';
     if (!process.stdin.isTTY && !cluster.flags.dry_run)
-      throw new CommandError(`${advice}, and pass it with --checksum`, EXIT.usage);
+      throw usageError(`${advice}, and pass it with --checksum`);
     cluster.print(`Anyone who can write to the backup location could plant a forged backup, so ${advice}.`);
     if (cluster.flags.dry_run)
       cluster.print(

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readUserText } from '../../../common/files/user-file.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 import type { Machine } from '../setup/machine.ts';
 import { SETTINGS_DIR } from '../setup/node-settings.ts';
 import type { KnownCluster } from './known-cluster.ts';
@@ -73,10 +73,7 @@ function parse(text: string): Schedule | null {
 export function format(schedule: Schedule, quote = "'"): string {
   const lines = Object.entries(schedule).map(([name, value]) => {
     if (/^[^\p{C}']{0,8192}$/u.test(value)) return `${name}=${quote}${value}${quote}\n`;
-    throw new CommandError(
-      `${name}: expected up to 8192 printable characters, without a single quote`,
-      EXIT.usage,
-    );
+    throw usageError(`${name}: expected up to 8192 printable characters, without a single quote`);
   });
   return lines.join('');
 }

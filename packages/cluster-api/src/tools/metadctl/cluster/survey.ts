@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { refuseOldCluster } from '../admin/read-cluster.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, unavailable } from '../framework/command-error.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { askEach, isStatus } from '../setup/form-cluster.ts';
 import { LockedError } from '../setup/machine.ts';
@@ -138,9 +138,8 @@ export async function surveyWithQuorum(addresses: () => readonly string[], clust
     if (performance.now() < deadline) continue;
     const cause =
       cluster.record.nodes.length > 0 ? await cluster.view() : 'the key directory lists no members';
-    throw new CommandError(
+    throw unavailable(
       `no member of the cluster responds: ${typeof cause === 'string' ? cause : 'see metadctl status'}\n${advice}.`,
-      EXIT.unavailable,
     );
   }
   await askMembers();

@@ -14,7 +14,7 @@ import {
   targetOf,
   valuesAt,
 } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { type Content, valueAbove } from './selection.ts';
@@ -51,9 +51,8 @@ export function merge(before: Values, { values, lists, branches: written }: Leav
 }
 
 function inTheWay(path: string, what: string): CommandError {
-  return new CommandError(
+  return conflict(
     `${path} has values below it, so it can't have ${what} itself; add --replace to remove them`,
-    EXIT.conflict,
   );
 }
 

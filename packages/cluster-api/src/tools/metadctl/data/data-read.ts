@@ -2,7 +2,7 @@ import { canonicalPath } from '@metad/kv-store/internal';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
+import { CommandError, notFound, nothingAt } from '../framework/command-error.ts';
 import { contentText } from '../framework/format-differences.ts';
 import { manageCommand } from '../framework/manage-command.ts';
 import { formatContent, formatTable, forStream, leavesOf } from '../framework/output.ts';
@@ -68,7 +68,7 @@ export function findCommand(): Command {
       const onHidden = (match: string) => hidden.add(match);
       for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
         found.set(match, value);
-      if (found.size === 0) throw new CommandError(`found no ${JSON.stringify(text)}`, EXIT.notFound);
+      if (found.size === 0) throw notFound(`found no ${JSON.stringify(text)}`);
       if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);
       show(Object.fromEntries(found), {
         table: () => formatTable([...found].map((match) => rowOf(match, hidden))),

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { Leaves } from '../../shared/files/leaves.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
+import { nothingAt, usageError } from '../framework/command-error.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
 import { type ManageCommand, type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
@@ -79,11 +79,10 @@ async function planPut(
 
 function documentOf(value: string | undefined, flags: PutFlags): Parsed {
   const { file, raw, format } = flags;
-  if (file === undefined && (raw || format))
-    throw new CommandError('--raw and --format need -f FILE', EXIT.usage);
+  if (file === undefined && (raw || format)) throw usageError('--raw and --format need -f FILE');
   if (value !== undefined && file === undefined) return asParsed(value, 'the value');
   if (value === undefined && file !== undefined) return readDocument(file, flags);
-  throw new CommandError('pass either a value or -f FILE', EXIT.usage);
+  throw usageError('pass either a value or -f FILE');
 }
 
 /** `delete`: removes everything at and below a path. */

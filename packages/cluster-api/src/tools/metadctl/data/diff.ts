@@ -4,7 +4,7 @@ import type { Diff, DiffQuery, MetadManageClient } from '@metad/metad-api/client
 import { type Command, Option } from 'commander';
 import { differencesIn } from '../../shared/differences.ts';
 import { type Values, valuesAt } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound, usageError } from '../framework/command-error.ts';
 import { ContextFile } from '../framework/context-file.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
 import { formatDifferences } from '../framework/format-differences.ts';
@@ -62,16 +62,12 @@ async function compare(
   const { from, to, tree, with: other } = flags;
   if (other !== undefined) return compareWith(other, { client, path, signal }, flags);
   if (from === undefined)
-    throw new CommandError(
-      'use --from VERSION or --with CONTEXT|FILE; metadctl history lists the versions',
-      EXIT.usage,
-    );
+    throw usageError('use --from VERSION or --with CONTEXT|FILE; metadctl history lists the versions');
   // The API would wait for a version that does not exist yet, but on a command line that is a typing mistake. This read
   // updates `client.version` to the cluster's newest version, so that the mistake can be refused.
   await client.history(path, { tree, limit: 1, signal });
   const last = to ?? from;
-  if (last > client.version)
-    throw new CommandError(`there is no version ${last}; the newest is ${client.version}`, EXIT.notFound);
+  if (last > client.version) throw notFound(`there is no version ${last}; the newest is ${client.version}`);
   return readAllPages(client, { from, to, path, tree }, signal);
 }
 
@@ -116,10 +112,7 @@ async function compareWith(other: string, here: DataSource, flags: FormatFlags):
   const { values: ours } = await readContent(here.client, here.path, here.signal);
   const theirs = await readOther(other, here, flags);
   if (ours.size === 0 && theirs.size === 0)
-    throw new CommandError(
-      `there is nothing at ${here.path}, neither in this cluster nor in ${other}`,
-      EXIT.notFound,
-    );
+    throw notFound(`there is nothing at ${here.path}, neither in this cluster nor in ${other}`);
   const changes = [...new Set([...ours.keys(), ...theirs.keys()])]
     .filter((path) => ours.get(path) !== theirs.get(path))
     .sort()
@@ -136,9 +129,8 @@ async function readOther(name: string, { path, signal }: DataSource, flags: Form
   const { contexts } = new ContextFile();
   const context = contexts.get(name);
   if (context === undefined && name !== '-' && !existsSync(name))
-    throw new CommandError(
+    throw notFound(
       `there is no context and no file called ${name}; metadctl context list shows the contexts`,
-      EXIT.notFound,
     );
   // The file has the content of `path`, as `metadctl get PATH -o json` prints it.
   if (context === undefined) return valuesAt(canonicalPath(path), readDocument(name, flags));

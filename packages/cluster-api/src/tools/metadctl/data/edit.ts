@@ -10,7 +10,7 @@ import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 import { valuesAt } from '../../shared/values.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, notFound } from '../framework/command-error.ts';
 import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
 import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { planChanges } from './data-changes.ts';
@@ -23,10 +23,7 @@ export function editCommand(): Command {
       const { client, signal } = session;
       const state = await client.data.get(path, { signal });
       if (!state.found)
-        throw new CommandError(
-          `there is nothing at ${path}; create it with metadctl put ${path} VALUE`,
-          EXIT.notFound,
-        );
+        throw notFound(`there is nothing at ${path}; create it with metadctl put ${path} VALUE`);
       const before = valuesAt(path, asParsed(state.value, path));
       const content = { path, values: before, version: state.version };
       await withDraft(path, state.value, async (edited) => {

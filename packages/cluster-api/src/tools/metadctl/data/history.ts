@@ -5,7 +5,7 @@ import { type RemedyTexts, refusalText } from '../../shared/error-texts.ts';
 import { hasInheritedTime } from '../../shared/history-time.ts';
 import { undoDifferences } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
@@ -179,15 +179,11 @@ async function findEntry(
   const entry = (fullPage ?? (await read(true)))?.changes[0];
   if (fullPage === null && entry?.version !== version) return null;
   if (entry?.version !== version)
-    throw new CommandError(
+    throw notFound(
       `the history has no version ${version}; metadctl history lists the available versions. Changes of credentials, gateways, session settings and signing keys can't be undone`,
-      EXIT.notFound,
     );
   if (entry.undo) return fullPage === null ? { ...entry, partial: true } : entry;
-  throw new CommandError(
-    `version ${version} can't be undone: the content that it replaced is no longer kept`,
-    EXIT.notFound,
-  );
+  throw notFound(`version ${version} can't be undone: the content that it replaced is no longer kept`);
 }
 
 /** `changes` is null if they are too many to list. */

@@ -2,7 +2,7 @@ import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@met
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import type { Values } from '../../shared/values.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { notFound, statusOf, usageError } from '../framework/command-error.ts';
 
 // Reads the data that a command's path argument refers to. A path may have `*` wildcards, and `--where` narrows their
 // matches.
@@ -37,8 +37,7 @@ export async function select(
   const names = segmentsOf(path);
   const first = names.findIndex((name) => name.includes('*'));
   if (first === -1) {
-    if (where.length > 0)
-      throw new CommandError("--where needs a path with *, such as '/nodes/*/ntp'", EXIT.usage);
+    if (where.length > 0) throw usageError("--where needs a path with *, such as '/nodes/*/ntp'");
     const content = await readContent(client, path, signal);
     return { content, matches: new Map([[path, content.values]]), hasWildcard: false };
   }
@@ -46,7 +45,7 @@ export async function select(
   const matches = match(content.values, names, where);
   if (matches.size > 0) return { content, matches, hasWildcard: true };
   const filters = where.map(([key, value]) => ` with ${key.slice(1)}=${value}`);
-  throw new CommandError(`nothing matches ${path}${filters.join('')}`, EXIT.notFound);
+  throw notFound(`nothing matches ${path}${filters.join('')}`);
 }
 
 /** Reads a branch of any size. */

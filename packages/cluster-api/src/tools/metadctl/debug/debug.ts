@@ -12,7 +12,7 @@ import { duration, PROFILE_MS } from '../../../common/values/values.ts';
 import { listNodes } from '../../shared/cluster-view.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { withFileErrors } from '../backup-targets/backup-target.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, unavailable, usageError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
@@ -103,7 +103,7 @@ async function collectAll(
   if (refusal !== undefined && nodes.every(({ diagnostics }) => diagnostics === null)) throw refusal;
   for (const problem of findProblems(nodes, true)) warn(problem);
   if (nodes.some(hasFiles)) return nodes;
-  throw new CommandError('no node provided any data, so no bundle was written', EXIT.unavailable);
+  throw unavailable('no node provided any data, so no bundle was written');
 }
 
 function hasFiles({ files }: Collected): boolean {
@@ -136,13 +136,10 @@ function findProblems(nodes: readonly Collected[], quotesErrors: boolean): strin
 /** Fails before the nodes are profiled if the file cannot be created. */
 function checkTarget(file: string): void {
   if (file === '-' && isatty(1))
-    throw new CommandError(
-      'standard output is a terminal; redirect it, as in metadctl debug - > bundle.tar.gz',
-      EXIT.usage,
-    );
+    throw usageError('standard output is a terminal; redirect it, as in metadctl debug - > bundle.tar.gz');
   if (file === '-') return;
   if (file === '' || file.endsWith('/'))
-    throw new CommandError('expected the name of a file, such as bundle.tar.gz', EXIT.usage);
+    throw usageError('expected the name of a file, such as bundle.tar.gz');
   if (writing(file, () => lstatSync(file, { throwIfNoEntry: false })))
     throw conflict(`${file} already exists; choose another file name`);
   writing(file, () => accessSync(dirname(file), constants.W_OK));

@@ -2,7 +2,7 @@ import type { Claim, GuestRequest, GuestRequests, UnresponsiveNode } from '@meta
 import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ago, printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { statusOf, usageError } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { OR_BY_VM, selectHost } from '../hosts/find-host.ts';
@@ -36,9 +36,8 @@ export function requestsCommand(): Command {
     )
     .option('--limit <number>', 'Maximum number of requests to show', limitUpTo(LIMITS.max), LIMITS.standard)
     .action((text: string | undefined, flags: RequestFlags, command: Command) => {
-      if (text !== undefined && flags.unknown)
-        throw new CommandError('pass either a host or --unknown', EXIT.usage);
-      if (text === '') throw new CommandError('the name of the host is empty', EXIT.usage);
+      if (text !== undefined && flags.unknown) throw usageError('pass either a host or --unknown');
+      if (text === '') throw usageError('the name of the host is empty');
       return withClient(command, async (session) => {
         const found = await readRequests(text, flags, session);
         const { silent: unreachable, truncated } = found;

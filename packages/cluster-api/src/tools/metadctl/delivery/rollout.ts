@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { ago, plural, printable } from '../../shared/text.ts';
 import { parseVersion } from '../data/history.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
@@ -113,7 +113,7 @@ export function rolloutCommand(): Command {
     .addHelpText('after', NOTES)
     .action((version: number, flags: RolloutFlags, command: Command) => {
       const claimed = flags.state?.find((state) => CLAIMED_STATES.includes(state));
-      if (claimed && !flags.applied) throw new CommandError(`--state ${claimed} needs --applied`, EXIT.usage);
+      if (claimed && !flags.applied) throw usageError(`--state ${claimed} needs --applied`);
       return withClient(command, async (session) => {
         const rollout = await follow(version, flags, session).finally(hideProgress);
         warnOfUnreachable(rollout.silent, session);

@@ -4,7 +4,7 @@ import type { BootFile, NetworkSettings } from '@metad/metad-api/client';
 import { Leaves } from '../../shared/files/leaves.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 import type { MetaValues } from '../framework/meta-values.ts';
 import type { HostSettings } from './setting-schemas.ts';
 import { SourceLocations } from './source-locations.ts';
@@ -103,11 +103,10 @@ export class DesiredState {
   expectSafeToPrune(statePath: string, label: string): void {
     for (let up = this.unread.size === 0 ? null : statePath; up !== null; up = parentOf(up))
       if (this.unread.has(up))
-        throw new CommandError(
+        throw conflict(
           printable(
             `${this.unread.get(up)}, so --prune would remove ${label}; fix that file or folder, or move it away if you intend the removal`,
           ),
-          EXIT.conflict,
         );
   }
 

@@ -5,7 +5,7 @@ import type { BootFile } from '@metad/metad-api/client';
 import { readMetaData } from '@metad/metad-api/internal';
 import { readUserBytes } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError, EXIT } from './command-error.ts';
+import { CommandError, usageError } from './command-error.ts';
 
 // Reads the boot files, such as user-data, that `--cloud-init` or a cell of a table names.
 
@@ -31,9 +31,8 @@ export function readFlaggedBootFiles(sources: readonly string[] = []): BootFiles
   const singles = all.filter(({ keepsOtherFiles }) => keepsOtherFiles);
   for (const [name, [first, second]] of Map.groupBy(singles, ({ content }) => [...content.keys()][0]))
     if (second !== undefined)
-      throw new CommandError(
+      throw usageError(
         `--cloud-init: ${first?.source} and ${second.source} would both be stored as ${name}; pass only one of them`,
-        EXIT.usage,
       );
   const used = folder === undefined ? singles : [folder, ...singles];
   if (used.length === 0) return null;

@@ -20,13 +20,26 @@ export class CommandError extends Error {
   }
 }
 
+/** The arguments are invalid, or do not fit together. */
+export function usageError(message: string): CommandError {
+  return new CommandError(message, EXIT.usage);
+}
+
+export function notFound(message: string): CommandError {
+  return new CommandError(message, EXIT.notFound);
+}
+
+export function unavailable(message: string): CommandError {
+  return new CommandError(message, EXIT.unavailable);
+}
+
 /** The command would replace or contradict something that exists. */
 export function conflict(message: string): CommandError {
   return new CommandError(message, EXIT.conflict);
 }
 
 export function nothingAt(path: string): CommandError {
-  return new CommandError(`there is nothing at ${path}`, EXIT.notFound);
+  return notFound(`there is nothing at ${path}`);
 }
 
 /** The HTTP status of a refused request. */

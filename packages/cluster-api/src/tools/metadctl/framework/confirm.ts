@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline/promises';
-import { CommandError, EXIT } from './command-error.ts';
+import { CommandError, usageError } from './command-error.ts';
 
 export function hasTerminal(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY;
@@ -10,9 +10,8 @@ export function hasTerminal(): boolean {
  */
 export async function confirm(question: string, signal: AbortSignal): Promise<void> {
   if (!hasTerminal()) {
-    throw new CommandError(
+    throw usageError(
       `no terminal to ask "${question}"; review the changes with --dry-run, then pass --yes to confirm them`,
-      EXIT.usage,
     );
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { homeFolder } from '../../../common/files/home-folder.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError, EXIT } from './command-error.ts';
+import { CommandError, notFound } from './command-error.ts';
 
 /** A context: the saved options for the connection to one cluster, as in kubectl. Files have absolute paths. */
 const CONTEXT = z.strictObject({
@@ -55,7 +55,7 @@ export class ContextFile {
     if (context !== undefined) return context;
     const known = [...this.contexts.keys()].join(', ');
     const advice = known === '' ? 'create one with metadctl context add' : `the saved contexts are ${known}`;
-    throw new CommandError(`${this.path} has no context ${JSON.stringify(name)}; ${advice}`, EXIT.notFound);
+    throw notFound(`${this.path} has no context ${JSON.stringify(name)}; ${advice}`);
   }
 
   set(name: string, context: Context): Promise<void> {

@@ -6,7 +6,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { expiredNodeAdvice, readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from './command-error.ts';
+import { CommandError, EXIT, usageError } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import { failureAdvice } from './failure-advice.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
@@ -292,17 +292,13 @@ export function connectionOf(flags: ConnectionFlags): ConstructorParameters<type
     ({ protocol, host }) => protocol === 'http:' && !isOwnMachine(host),
   );
   if (token !== null && unencryptedEndpoint !== undefined && flags.insecure !== true)
-    throw new CommandError(
+    throw usageError(
       `${unencryptedEndpoint.origin}: the token would be sent unencrypted; use https://${flags.ca === undefined ? ', or --insecure' : ' in --endpoints'}`,
-      EXIT.usage,
     );
   if ((flags.cert === undefined) !== (flags.key === undefined))
-    throw new CommandError('--cert and --key must be used together', EXIT.usage);
+    throw usageError('--cert and --key must be used together');
   if (flags.cert !== undefined && endpoints.every(({ protocol }) => protocol === 'http:'))
-    throw new CommandError(
-      '--cert: a certificate needs TLS; write --endpoints https://HOST:PORT',
-      EXIT.usage,
-    );
+    throw usageError('--cert: a certificate needs TLS; write --endpoints https://HOST:PORT');
   return {
     endpoints: endpoints.map(({ href }) => href),
     startAt: 'first',
@@ -325,10 +321,7 @@ function userName(): string | undefined {
 function endpointUrl(text: string): URL {
   const url = URL.parse(text.includes('://') ? text : `http://${text}`);
   if (url !== null && /^https?:$/.test(url.protocol)) return url;
-  throw new CommandError(
-    `--endpoints: expected HOST:PORT or http(s)://HOST:PORT, not ${JSON.stringify(text)}`,
-    EXIT.usage,
-  );
+  throw usageError(`--endpoints: expected HOST:PORT or http(s)://HOST:PORT, not ${JSON.stringify(text)}`);
 }
 
 function isOwnMachine(host: string): boolean {

@@ -1,5 +1,5 @@
 import type { ClusterStatus, ManageConnectionOptions, MetadManageClient } from '@metad/metad-api/client';
-import { CommandError, EXIT, statusOf } from './command-error.ts';
+import { CommandError, statusOf, usageError } from './command-error.ts';
 
 // Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes creates several
 // clusters, and a write would then reach only one of them. The check runs before a command's first write, and in
@@ -23,9 +23,8 @@ export function probeTimes(): ProbeTimes {
   if (!given) return { writeMs: WRITE_PROBE_MS, statusMs: STATUS_PROBE_MS };
   const ms = Number(given);
   if (/^\d+$/.test(given) && ms >= 1 && ms <= MAX_PROBE_MS) return { writeMs: ms, statusMs: ms };
-  throw new CommandError(
+  throw usageError(
     `METADCTL_PROBE_MS: expected milliseconds from 1 to ${MAX_PROBE_MS}, not ${JSON.stringify(given)}`,
-    EXIT.usage,
   );
 }
 

@@ -6,7 +6,7 @@ import { warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
 import { unplannedDifferences } from '../../shared/previews.ts';
 import { describeReach } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from './command-error.ts';
+import { conflict, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { formatDifferences, printedChanges } from './format-differences.ts';
 import { type ManageCommand, type ManageSession, manageCommand } from './manage-command.ts';
@@ -89,7 +89,7 @@ export async function write(
     if (plan.afterConsent === undefined) return;
     await plan.afterConsent();
     if (!isDeepStrictEqual((await preview()).differences, shown.differences))
-      throw new CommandError(CHANGED_MEANWHILE, EXIT.conflict);
+      throw conflict(CHANGED_MEANWHILE);
   };
   await confirmAndSend({ ...shown, afterConsent }, flags, session);
 }
@@ -172,7 +172,7 @@ export async function writeRetrying(
     if (!(error instanceof Error) || statusOf(error) === undefined) throw error;
     // The user has not seen the batch, so the position of an operation means nothing.
     error.message = withoutOperation(error);
-    throw statusOf(error) === 409 ? new CommandError(printable(error.message), EXIT.conflict) : error;
+    throw statusOf(error) === 409 ? conflict(printable(error.message)) : error;
   }
 }
 

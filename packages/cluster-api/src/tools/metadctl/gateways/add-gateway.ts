@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /** Says which NICs of a hypervisor are in a network. Without a bridge, `metad-gateway setup` fills it in. */
@@ -123,7 +123,7 @@ function writeNewFile(plan: GatewayPlan): string {
     });
   } catch (error) {
     if (!existsSync(file)) throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
-    throw new CommandError(`${file} exists; remove it, or name another file with --out`, EXIT.conflict);
+    throw conflict(`${file} exists; remove it, or name another file with --out`);
   }
   return publicKey;
 }
@@ -163,10 +163,7 @@ function readPublicKey({ file, name }: GatewayPlan): string {
     return createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString();
   } catch {
     // The reason could quote the private key.
-    throw new CommandError(
-      `${file} is not the configuration file of the gateway ${name}; move it away`,
-      EXIT.conflict,
-    );
+    throw conflict(`${file} is not the configuration file of the gateway ${name}; move it away`);
   }
 }
 

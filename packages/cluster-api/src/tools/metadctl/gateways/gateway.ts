@@ -8,7 +8,7 @@ import { duration, formatMs } from '../../../common/values/values.ts';
 import { shortDigest } from '../../shared/gateway-checks.ts';
 import { plural, printable, shellWord, shortTime } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 import { confirm, hasTerminal } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { connectionFlagsOf, type ManageSession, manageCommand } from '../framework/manage-command.ts';
@@ -119,7 +119,7 @@ function addCommand(): Command {
     .addHelpText('after', ADD_EXAMPLE)
     .sessionAction(async (session, name: string, flags: AddFlags, command: Command) => {
       if (!flags.network && !flags.managed_bridges)
-        throw new CommandError('pass --network, --managed-bridges, or both', EXIT.usage);
+        throw usageError('pass --network, --managed-bridges, or both');
       const { endpoints, ca } = connectionFlagsOf(command);
       const nodes = readNodes(flags.nodes ?? endpoints);
       const prefer = flags.prefer === undefined ? [] : readNodes(flags.prefer);
@@ -223,13 +223,10 @@ function assignCommand(): Command {
     .sessionAction(async (session, names: string[], flags: AssignFlags) => {
       const { all = false, network: add, withdraw: remove, like, force, accept, wait } = flags;
       if (all ? names.length > 0 : names.length === 0)
-        throw new CommandError('either name the gateways, or pass --all', EXIT.usage);
+        throw usageError('either name the gateways, or pass --all');
       const prefer = flags.prefer === undefined ? undefined : readPreferred(flags.prefer);
       if (!(add || remove || like || prefer || accept || wait))
-        throw new CommandError(
-          'pass --network, --like, --withdraw, --prefer, --accept or --wait',
-          EXIT.usage,
-        );
+        throw usageError('pass --network, --like, --withdraw, --prefer, --accept or --wait');
       const change = { gateways: all ? ('all' as const) : names, add, remove, like, prefer, force, accept };
       await assignGateways(
         { ...change, dryRun: flags.dry_run },
@@ -375,10 +372,9 @@ function readNodes(list: string): URL[] {
   return list.split(',').map((written) => {
     const url = URL.parse(written.trim());
     if (url?.protocol === 'https:') return url;
-    throw new CommandError(
+    throw usageError(
       `${printable(written)}: a gateway can connect only to a manage port with TLS, as https://HOST:PORT; ` +
         'give the nodes certificates (metadctl cert), and pass https:// URLs to --endpoints, --nodes or --prefer',
-      EXIT.usage,
     );
   });
 }
@@ -395,7 +391,7 @@ function isOnThisMachine({ hostname }: URL): boolean {
 /** Leaves out all but the certificates: a file with authorities may also have a private key. */
 export function certificatesIn(file: string): string[] {
   const found = readUserText(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  if (found === null) throw new CommandError(`${file} has no certificate`, EXIT.usage);
+  if (found === null) throw usageError(`${file} has no certificate`);
   return found;
 }
 

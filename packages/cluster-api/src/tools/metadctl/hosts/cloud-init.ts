@@ -9,7 +9,7 @@ import type { BootChange } from '../../shared/hosts/host-changes.ts';
 import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { targetOf } from '../../shared/values.ts';
 import { type BootFiles, instanceIdIn } from '../framework/boot-files.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { changedMetaKeys, type MetaValues, withMetaValues } from '../framework/meta-values.ts';
 import { leavesOf } from '../framework/output.ts';
@@ -110,9 +110,8 @@ export function planBootFiles(
   const files = new Map([...kept, ...content]);
   if (wanted.meta !== undefined) {
     if (content.size === 0 && record?.mapping[SEED_KEY.slice(1)] !== undefined)
-      throw new CommandError(
+      throw conflict(
         `${name} gets its meta-data through the /self mapping key cloud-init, so --meta cannot change it; first give the host its own boot files, with --cloud-init FOLDER`,
-        EXIT.conflict,
       );
     const metaData = withMetaValues(name, files.get('meta-data') ?? Buffer.alloc(0), wanted.meta);
     if (metaData.length > 0) files.set('meta-data', metaData);

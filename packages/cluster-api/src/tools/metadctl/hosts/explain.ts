@@ -13,7 +13,7 @@ import {
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../shared/grant.ts';
 import { type AddressGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, OR_BY_VM, type SelectedHost, selectHost } from './find-host.ts';
@@ -78,10 +78,7 @@ async function findAddress(text: string, session: ManageSession): Promise<string
 function expectAddress(selected: SelectedHost): SelectedHost {
   if (selected.addressGrants.length > 0) return selected;
   const name = printable(selected.host.name ?? '');
-  throw new CommandError(
-    `${name} has no address; give it one with metadctl host add ${name} ADDRESS`,
-    EXIT.notFound,
-  );
+  throw notFound(`${name} has no address; give it one with metadctl host add ${name} ADDRESS`);
 }
 
 /** What one address of the host sees. */

@@ -10,7 +10,7 @@ import {
   readAddressWithoutHost,
 } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, EXIT, notFound, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 // Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
@@ -126,9 +126,8 @@ export async function selectExistingHost(
 ): Promise<SelectedHost> {
   const selected = await selectHost(text, session, how);
   if (exists(selected.host)) return selected;
-  throw new CommandError(
+  throw notFound(
     `${text} has neither a /self mapping nor access rules; add it with metadctl host add NAME ${text}`,
-    EXIT.notFound,
   );
 }
 

@@ -3,7 +3,7 @@ import type { Grant } from '../../shared/grant.ts';
 import { editGrant, type GrantFlags, type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 import { printable } from '../../shared/text.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound } from '../framework/command-error.ts';
 
 export const REMOVE_RULE = [
   '--remove_rule <path>',
@@ -49,10 +49,7 @@ export function expectRemovable(
     .flatMap((one) => one.rules ?? []);
   const missing = removed.find((path) => !rules.some((rule) => rule.path === path));
   if (missing !== undefined)
-    throw new CommandError(
-      `--remove-rule: there is no rule for ${printable(missing)}; check the path`,
-      EXIT.notFound,
-    );
+    throw notFound(`--remove-rule: there is no rule for ${printable(missing)}; check the path`);
 }
 
 function collectPaths(path: string, others: readonly string[] = []): string[] {

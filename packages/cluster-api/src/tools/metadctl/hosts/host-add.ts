@@ -8,7 +8,7 @@ import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseAddress, parseHostName } from '../framework/argument-parsers.ts';
 import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict, usageError } from '../framework/command-error.ts';
 import { type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBoot, withoutSeedKey } from './cloud-init.ts';
@@ -47,9 +47,8 @@ export function addCommand(): Command {
   return addHostOptions(add).action(
     (name: string, addresses: readonly string[], flags: HostFlags, command: Command) => {
       if (addresses.length === 0 && flags.network === undefined)
-        throw new CommandError(
+        throw usageError(
           'specify an address for the host, or pass --network if a DHCP hook will bind the address later',
-          EXIT.usage,
         );
       const files = readFlaggedBootFiles(flags.cloud_init);
       const addition = { name, addresses, flags, files };
@@ -126,8 +125,7 @@ async function planAddition(
 function expectSameTenant({ tenant, take_data }: HostFlags, { record }: Host): void {
   if (take_data || tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
   const name = printable(record.name);
-  throw new CommandError(
+  throw conflict(
     `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or change the tenant of that host with metadctl host edit ${name} --tenant NAME --take-data`,
-    EXIT.conflict,
   );
 }

@@ -7,7 +7,7 @@ import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
 import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict, usageError } from '../framework/command-error.ts';
 import { type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { changedValuesAdder } from './changed-values.ts';
@@ -92,10 +92,7 @@ export function editCommand(): Command {
       const files = readFlaggedBootFiles(flags.cloud_init);
       const hasFilter = (flags.prefix ?? flags.of_tenant) !== undefined;
       if (hasFilter === texts.length > 0)
-        throw new CommandError(
-          'either name the hosts, or select them with --prefix or --of-tenant',
-          EXIT.usage,
-        );
+        throw usageError('either name the hosts, or select them with --prefix or --of-tenant');
       const only = texts.length === 1 ? texts[0] : undefined;
       if (only === undefined) expectShareable(flags, files);
       return withClient(command, async (session) => {
@@ -178,7 +175,7 @@ async function planEdit(
 function grantToCopy({ host }: SelectedHost, address: string | undefined): Grant | undefined {
   const copiedGrant = host.addressGrants.find((one) => one.address === address);
   if (address === undefined || copiedGrant !== undefined) return copiedGrant;
-  throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
+  throw usageError(`--like: ${address} is not an address of this host`);
 }
 
 /** Narrows a whole host to its addresses of the new one's kind, so that a new IP address never releases a MAC address. */
@@ -194,11 +191,10 @@ function replacedBy(selected: SelectedHost, address: string | undefined): Select
 function newAddress({ host, addressGrants }: SelectedHost, address: string | undefined): string | null {
   if (address === undefined) return null;
   if (addressGrants.length > 1)
-    throw new CommandError(
+    throw usageError(
       `--address: ${printable(host.name ?? '')} has several addresses; pass the address to replace instead of the host name`,
-      EXIT.usage,
     );
   if (address === addressGrants[0]?.address) return null;
   if (!host.addressGrants.some((one) => one.address === address)) return address;
-  throw new CommandError(`--address: the host has ${address} already`, EXIT.conflict);
+  throw conflict(`--address: the host has ${address} already`);
 }

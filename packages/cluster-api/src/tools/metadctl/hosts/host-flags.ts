@@ -8,7 +8,7 @@ import { type AddressGrant, exists, type Host } from '../../shared/hosts/host.ts
 import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, usageError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
 import { withHyphens } from '../framework/option-spelling.ts';
@@ -83,7 +83,7 @@ export function noMergeOption(): Option {
 /** Refuses `--merge` together with `--no-merge`. */
 export function expectMerge({ merge, no_merge }: Pick<HostFlags, 'merge' | 'no_merge'>): void {
   // Commander's `conflicts` would also refuse the value that `--no-merge` implies.
-  if (merge && no_merge) throw new CommandError('give either --merge or --no-merge', EXIT.usage);
+  if (merge && no_merge) throw usageError('give either --merge or --no-merge');
 }
 
 export function addHostOptions(command: Command): Command {
@@ -143,8 +143,7 @@ function identityOf(
   if (remove_identity) return null;
   if (audience === undefined && claim === undefined) return undefined;
   const audiences = audience ?? record?.identity?.audiences;
-  if (audiences === undefined)
-    throw new CommandError('--claim: the host needs an --audience, too', EXIT.usage);
+  if (audiences === undefined) throw usageError('--claim: the host needs an --audience, too');
   const claims =
     claim === undefined
       ? (record?.identity?.claims ?? {})
@@ -192,9 +191,8 @@ export function expectUsable(flags: HostFlags, { name, addressGrants }: Host): v
   ].find((one) => Reflect.get(flags, one) !== undefined);
   if (name !== null || unusable === undefined) return;
   const address = addressGrants[0]?.address;
-  throw new CommandError(
+  throw usageError(
     `${withHyphens(`--${unusable}`)}: ${address} belongs to no host; create one with metadctl host add NAME ${address} --take-over`,
-    EXIT.usage,
   );
 }
 
@@ -205,7 +203,7 @@ export async function readOwners(
   session: ManageSession,
 ): Promise<Map<string, Host>> {
   if (addresses.length > MAX_HOST_ADDRESSES)
-    throw new CommandError(`a host can have at most ${MAX_HOST_ADDRESSES} addresses`, EXIT.usage);
+    throw usageError(`a host can have at most ${MAX_HOST_ADDRESSES} addresses`);
   const owners = new Map<string, Host>();
   for (const address of addresses) {
     const owner = await readOwner(address, session);
@@ -220,8 +218,7 @@ function addressTakenError(address: string, { name }: Host): CommandError {
     name === null
       ? `${address} already has a mapping or rules`
       : `${address} already belongs to ${printable(name)}`;
-  return new CommandError(
+  return conflict(
     `${fault}; change it with metadctl host edit ${address}, take it with --take-over, or remove it with metadctl host remove ${address}`,
-    EXIT.conflict,
   );
 }

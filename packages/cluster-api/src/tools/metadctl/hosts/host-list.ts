@@ -9,7 +9,7 @@ import { type AddressGrant, firstGrant, type Host, hostOf } from '../../shared/h
 import { describeReboot } from '../../shared/reboots.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfileName } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 import { Listing, parseLimit } from '../framework/listing.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
@@ -103,10 +103,9 @@ export function listCommand(): Command {
 
 async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
   if (flags.profile !== undefined) await readExistingProfile(flags.profile, session);
-  if (flags.column !== undefined && flags.format === undefined)
-    throw new CommandError('--column needs --format', EXIT.usage);
+  if (flags.column !== undefined && flags.format === undefined) throw usageError('--column needs --format');
   if (flags.column !== undefined && flags.format === 'ssh')
-    throw new CommandError('--column cannot be used with --format ssh', EXIT.usage);
+    throw usageError('--column cannot be used with --format ssh');
   let printer: Awaited<ReturnType<typeof printerFor>> | undefined;
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let position: ListPosition | null = flags.cursor ?? { list: 'hosts', cursor: null };

@@ -5,7 +5,7 @@ import { conditionLines } from '../../shared/hosts/conditions.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { conflict, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
@@ -68,7 +68,7 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
       const back = hosts.find(({ id }) => !ids.has(id));
       if (back === undefined) return;
       const message = `${back.name} was removed in the meantime, or its VM has reappeared, so nothing was written; run the command again`;
-      throw new CommandError(message, EXIT.conflict);
+      throw conflict(message);
     },
   };
   await write(plan, flags, session);
@@ -101,6 +101,6 @@ async function askGateways({ network }: PruneFlags, { client, signal }: ManageSe
     return await client.hosts.orphans({ network, signal });
   } catch (error) {
     if (!(error instanceof Error) || statusOf(error) !== 409) throw error;
-    throw new CommandError(printable(error.message), EXIT.conflict);
+    throw conflict(printable(error.message));
   }
 }

@@ -5,7 +5,7 @@ import { recordDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { collect, parseAddress } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { conflict, statusOf } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { HOST_ARGUMENT, readCondition, readOwner, selectExistingHost } from './find-host.ts';
@@ -23,7 +23,7 @@ export function enrollCommand(): Command {
         .enroll(nic, { signal: session.signal })
         .catch((error: unknown) => {
           throw error instanceof Error && statusOf(error) === 409
-            ? new CommandError(printable(error.message), EXIT.conflict)
+            ? conflict(printable(error.message))
             : error;
         });
       warnings.forEach(session.warn);
@@ -60,9 +60,8 @@ async function planReattach(
 ): Promise<PlannedWrite> {
   const { record, conditions } = (await selectExistingHost(text, session)).host;
   if (!record?.enrolled)
-    throw new CommandError(
+    throw conflict(
       `${printable(text)} was registered manually, so it cannot be reattached to a VM; to give it a new address, use metadctl host bind`,
-      EXIT.conflict,
     );
   const { name, enrolled, macs = [], instanceId } = record;
   const found = (await readCondition(name, session))?.vm;

@@ -6,7 +6,7 @@ import { nameIn } from '../../shared/hosts/host.ts';
 import { planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict, usageError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { leavesOf } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
@@ -45,9 +45,8 @@ async function planOf(
   const plan = addressGrants.length === 0 ? planRemoval(host) : planChange({ before: host, addressGrants });
   if (!data) return plan;
   if (host.name === null)
-    throw new CommandError(
+    throw usageError(
       '--data: this address belongs to no host, so it has no data at /nodes/NAME; omit --data',
-      EXIT.usage,
     );
   await expectNoReaders(host.name, selected, session);
   const path = dataPathOf(host.name);
@@ -76,8 +75,7 @@ async function expectNoReaders(
   const others = readers.filter((address) => !addressGrants.some((one) => one.address === address));
   if (others.length === 0) return;
   const list = others.slice(0, MAX_NAMED_READERS).join(', ');
-  throw new CommandError(
+  throw conflict(
     `--data: ${list} still reads the data of ${printable(name)}; omit --data, or remove those addresses first`,
-    EXIT.conflict,
   );
 }

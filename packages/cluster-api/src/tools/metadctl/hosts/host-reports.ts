@@ -6,7 +6,7 @@ import { duration, formatMs } from '../../../common/values/values.ts';
 import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { printable } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, notFound } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
@@ -66,7 +66,7 @@ async function awaitName(text: string, patienceMs: number, session: ManageSessio
     {
       signal: session.signal,
       patienceMs,
-      giveUp: (obstacle) => new CommandError(`${obstacle} after ${formatMs(patienceMs)}`, EXIT.notFound),
+      giveUp: (obstacle) => notFound(`${obstacle} after ${formatMs(patienceMs)}`),
     },
   );
 }
@@ -87,8 +87,7 @@ function passwordCommand(): Command {
     .argument(...HOST_ARGUMENT)
     .sessionAction(async (session, text: string) => {
       const { name, password } = await readReport(await nameOf(text, session, OR_BY_VM), session);
-      if (password === null)
-        throw new CommandError(`${printable(name)} has not reported a password`, EXIT.notFound);
+      if (password === null) throw notFound(`${printable(name)} has not reported a password`);
       const print = () => printable(password.encrypted);
       session.show(password, { table: print, value: print });
     });
@@ -133,11 +132,10 @@ function knownHostsCommand(): Command {
       for (const text of texts) {
         const found = knownHostsOf(await readReport(await nameOf(text, session), session), network);
         if (found.length === 0)
-          throw new CommandError(
+          throw notFound(
             network === undefined
               ? `${printable(text)} has no reported SSH host key`
               : `${printable(text)} has no reported SSH host key in the network ${network}`,
-            EXIT.notFound,
           );
         entries.push(...found);
       }
@@ -172,7 +170,7 @@ function knownHostsOf(
 
 async function nameOf(text: string, session: ManageSession, how?: typeof OR_BY_VM): Promise<string> {
   const { name } = (await selectExistingHost(text, session, how)).host;
-  if (name === null) throw new CommandError(`${text} belongs to no host`, EXIT.notFound);
+  if (name === null) throw notFound(`${text} belongs to no host`);
   return name;
 }
 
@@ -182,7 +180,7 @@ async function readReport(
   timeoutMs?: number,
 ): Promise<HostReport> {
   const state = await client.reports.get(name, { signal, timeoutMs });
-  if (!state.found) throw new CommandError(`the host ${printable(name)} was removed`, EXIT.notFound);
+  if (!state.found) throw notFound(`the host ${printable(name)} was removed`);
   return state.value;
 }
 

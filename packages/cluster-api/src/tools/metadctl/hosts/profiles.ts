@@ -1,6 +1,6 @@
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 const MAX_NAMED = 20;
@@ -17,7 +17,7 @@ export async function readExistingProfile(name: string, session: ManageSession) 
   if (state.found) return state;
   const { items } = await session.client.profiles.page({ pageSize: MAX_NAMED + 1, signal: session.signal });
   const names = items.map((one) => one.name);
-  throw new CommandError(describeMissing(name, names), EXIT.notFound);
+  throw notFound(describeMissing(name, names));
 }
 
 export function describeMissing(name: string, existing: readonly string[]): string {

@@ -2,7 +2,7 @@ import { type Host, hostOf } from '../../shared/hosts/host.ts';
 import { joinPlans } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
 import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { CommandError, notFound, statusOf, usageError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
@@ -29,14 +29,10 @@ export function expectShareable(
 ): void {
   const flag = (['address', 'like', 'instance_id'] as const).find((one) => flags[one] !== undefined);
   if (flag !== undefined)
-    throw new CommandError(
-      `--${flag.replace('_', '-')} can be used only when you edit a single host`,
-      EXIT.usage,
-    );
+    throw usageError(`--${flag.replace('_', '-')} can be used only when you edit a single host`);
   if (files !== null && instanceIdIn(files.content) !== null)
-    throw new CommandError(
+    throw usageError(
       `the meta-data of ${files.source} would give all hosts the same instance-id; remove the instance-id line from that file`,
-      EXIT.usage,
     );
 }
 
@@ -58,9 +54,8 @@ export async function selectSeveral(
     const one = await selectExistingHost(text, session);
     const name = one.host.name ?? one.host.addressGrants[0]?.address ?? text;
     if (selected.has(name))
-      throw new CommandError(
+      throw usageError(
         `${printable(text)} selects ${printable(name)} a second time; list each host only once`,
-        EXIT.usage,
       );
     selected.set(name, one);
   }
@@ -81,7 +76,7 @@ async function findMatching(
     cursor = page.cursor;
   } while (cursor !== null);
   if (hosts.length > 0) return hosts;
-  throw new CommandError('no host matches; metadctl host list shows all hosts', EXIT.notFound);
+  throw notFound('no host matches; metadctl host list shows all hosts');
 }
 
 /** Adds advice to the node's refusal of a write that is too large, and throws it. */
@@ -91,7 +86,7 @@ export function adviseOnSize(error: unknown): never {
 }
 
 function tooMany(): CommandError {
-  return new CommandError(`one write can change at most ${MAX_EDITED_HOSTS} hosts; ${ADVICE}`, EXIT.usage);
+  return usageError(`one write can change at most ${MAX_EDITED_HOSTS} hosts; ${ADVICE}`);
 }
 
 /** Plans each host, and joins the plans. The write needs the user's consent, and fails if one of its hosts has changed. */
@@ -115,7 +110,7 @@ export async function planTogether(
     operations += plan.batch.do.length;
     bytes += JSON.stringify(plan.batch).length;
     if (operations > MAX_EDITED_HOSTS || bytes > MAX_WRITE_BYTES)
-      throw new CommandError(`this change is too large for one write; ${ADVICE}`, EXIT.usage);
+      throw usageError(`this change is too large for one write; ${ADVICE}`);
   }
   return { ...joinPlans(plans), warnings: [...warnings], needsConsent: true };
 }

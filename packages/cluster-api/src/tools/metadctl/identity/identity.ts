@@ -3,7 +3,7 @@ import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-a
 import { keyLeadTimeMs, readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound, usageError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { Listing } from '../framework/listing.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
@@ -66,7 +66,7 @@ function setupCommand(): Command {
         rotation = before?.rotation,
       } = flags;
       if (issuer === undefined)
-        throw new CommandError('--issuer is required the first time that you run identity setup', EXIT.usage);
+        throw usageError('--issuer is required the first time that you run identity setup');
       const { warnings = [] } = await client.identity.put(
         { issuer, algorithms, lifetime, rotation },
         { signal },
@@ -151,10 +151,7 @@ function withdrawCommand(): Command {
       const { keys: all } = await readEnabled(session);
       const keys = all.filter((key) => id === 'all' || key.id === id);
       if (keys.length === 0 && id !== 'all')
-        throw new CommandError(
-          `there is no signing key ${printable(id)}; see metadctl identity keys`,
-          EXIT.notFound,
-        );
+        throw notFound(`there is no signing key ${printable(id)}; see metadctl identity keys`);
       if (!(await mayWithdraw(keys, flags, session))) return;
       const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
       await waitForKeys(
@@ -217,7 +214,7 @@ async function readState(session: ManageSession): Promise<IdentityState> {
 
 async function readEnabled(session: ManageSession): Promise<IdentityState & { readonly settings: Settings }> {
   const { settings, keys } = await readState(session);
-  if (settings === null) throw new CommandError(IDENTITY_OFF, EXIT.notFound);
+  if (settings === null) throw notFound(IDENTITY_OFF);
   return { settings, keys };
 }
 

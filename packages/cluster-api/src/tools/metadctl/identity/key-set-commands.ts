@@ -8,7 +8,7 @@ import type { errors as JoseErrors, JWTVerifyOptions } from 'jose';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, notFound } from '../framework/command-error.ts';
 import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
@@ -119,6 +119,6 @@ function describeTokenClaim(
 }
 
 function enabled(discovery: Discovery | null): Discovery {
-  if (discovery === null) throw new CommandError(IDENTITY_OFF, EXIT.notFound);
+  if (discovery === null) throw notFound(IDENTITY_OFF);
   return discovery;
 }

@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store/internal';
 import { NETWORK_NAME } from '@metad/metad-api/internal';
 import { plural } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound } from '../framework/command-error.ts';
 import { hideProgress } from '../framework/progress.ts';
 import { AccessDenied, type EtcdClient, parseJson } from './etcd-client.ts';
 import type { ImportBuffer } from './import-buffer.ts';
@@ -37,9 +37,8 @@ export async function readEtcd(
   }
   for (const group of groups.keys())
     if (!seen.has(group))
-      throw new CommandError(
+      throw notFound(
         `etcd has no group ${group} of the original Metad; groups found: ${[...seen.keys()].join(', ') || 'none'}`,
-        EXIT.notFound,
       );
   for (const [group, keys] of seen)
     if (networkOf(group, groups) === undefined)

@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { readUserBytes } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, usageError } from '../framework/command-error.ts';
 
 // The HTTP client with which `metadctl import` reads its source: etcd, or the original Metad.
 
@@ -73,9 +73,9 @@ export function downloaderFor(source: URL, flags: SourceTlsFlags, signal: AbortS
 
 export function tlsOptionsOf(source: URL, flags: SourceTlsFlags) {
   if ((flags.source_cert === undefined) !== (flags.source_key === undefined))
-    throw new CommandError('--source-cert and --source-key must be used together', EXIT.usage);
+    throw usageError('--source-cert and --source-key must be used together');
   if (source.protocol !== 'https:' && (flags.source_ca ?? flags.source_cert) !== undefined)
-    throw new CommandError(`certificates need TLS; write https://${source.host}`, EXIT.usage);
+    throw usageError(`certificates need TLS; write https://${source.host}`);
   const [ca, cert, key] = [flags.source_ca, flags.source_cert, flags.source_key].map((file) =>
     file === undefined ? undefined : readUserBytes(file, MAX_PEM_BYTES),
   );

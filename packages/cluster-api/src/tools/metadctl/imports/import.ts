@@ -6,7 +6,7 @@ import { commonBranches } from '../apply/actual-state.ts';
 import { apply } from '../apply/apply.ts';
 import { makePlan } from '../apply/plan.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { conflict, notFound, usageError } from '../framework/command-error.ts';
 import { withoutLastBreak } from '../framework/document-file.ts';
 import { formatDifferences } from '../framework/format-differences.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
@@ -44,7 +44,7 @@ export async function importFrom(source: Source, flags: ImportFlags, session: Ma
   const desired = buffer.finish();
   if (desired.isEmpty) {
     desired.warnings.forEach(session.warn);
-    throw new CommandError('the source has nothing to import', EXIT.notFound);
+    throw notFound('the source has nothing to import');
   }
   const { data, addresses, warnings } = desired;
   const compared = countsOf(data.values.size, addresses.size);
@@ -59,9 +59,8 @@ export async function importFrom(source: Source, flags: ImportFlags, session: Ma
   const { parts } = await makePlan(desired, { prune, takesOver: false }, session);
   const differences = parts.flatMap((part) => part.differences);
   if (differences.length > 0)
-    throw new CommandError(
+    throw conflict(
       `after the import, the cluster differs from the source:\n${formatDifferences(differences.slice(0, MAX_SHOWN))}`,
-      EXIT.conflict,
     );
   if (session.output !== 'table') return;
   session.print(
@@ -106,7 +105,7 @@ async function load(
   if (source.type === 'metad') return readMetad(download, buffer, flags.network ?? DEFAULT_NETWORK);
   const { prefix = '/', group: groups = new Map(), source_user: name, source_password_file: file } = flags;
   if ((name === undefined) !== (file === undefined))
-    throw new CommandError('--source-user and --source-password-file must be used together', EXIT.usage);
+    throw usageError('--source-user and --source-password-file must be used together');
   const login =
     name === undefined || file === undefined
       ? null

@@ -13,7 +13,7 @@ import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
 import { COUNT } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, notFound } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
@@ -177,7 +177,7 @@ async function readNetwork(
 }
 
 function noSettings(name: string): CommandError {
-  return new CommandError(`the network ${name} has no settings`, EXIT.notFound);
+  return notFound(`the network ${name} has no settings`);
 }
 
 /** Returns the headings and the rows. A column of enrollment is there only if a network has that setting. */

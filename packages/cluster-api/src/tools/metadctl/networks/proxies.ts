@@ -1,7 +1,7 @@
 import { isAddressRange, isAmong } from '@metad/metad-api/internal';
 import { InvalidArgumentError, Option } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict, usageError } from '../framework/command-error.ts';
 
 export interface ProxyFlags {
   readonly proxies?: readonly string[];
@@ -35,12 +35,11 @@ export function editProxies(before: readonly string[], flags: ProxyFlags): reado
   if (proxies !== undefined) return proxies;
   const after = before.filter((one) => !isListed(one, removed));
   for (const one of removed) {
-    if (isListed(one, added)) throw new CommandError(`${one} can't be both added and removed`, EXIT.usage);
+    if (isListed(one, added)) throw usageError(`${one} can't be both added and removed`);
     const kept = after.find((other) => isAmong(one, [other]) || isAmong(other, [one]));
     if (kept !== undefined)
-      throw new CommandError(
+      throw conflict(
         `${one} overlaps the proxy ${kept}, which would stay trusted; remove ${kept} too, and add back the addresses that you still need`,
-        EXIT.conflict,
       );
   }
   for (const one of added) if (!isListed(one, after)) after.push(one);

@@ -4,7 +4,7 @@ import { editGrant, type GrantFlags } from '../../shared/grant-edit.ts';
 import { planRange, type Range } from '../../shared/hosts/range-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { parseNetwork, parseRange } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound, usageError } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import { type ManageCommand, type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
@@ -72,9 +72,8 @@ export function rangeCommand(): Command {
 function newGrant(flags: GrantFlags): Grant {
   const grant = editGrant(NO_GRANT, flags);
   if (!isEmpty(grant)) return grant;
-  throw new CommandError(
+  throw usageError(
     'a range needs a mapping or a rule; pass --path KEY=PATH, or --forbid / to deny all access',
-    EXIT.usage,
   );
 }
 
@@ -85,7 +84,7 @@ async function readRange(range: string, session: ManageSession): Promise<Range> 
 
 function expectGrant({ range, grant }: Range): Grant {
   if (grant !== null) return grant;
-  throw new CommandError(`there is no range ${range}; metadctl range list shows all ranges`, EXIT.notFound);
+  throw notFound(`there is no range ${range}; metadctl range list shows all ranges`);
 }
 
 function listCommand(): Command {

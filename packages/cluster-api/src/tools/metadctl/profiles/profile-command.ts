@@ -12,7 +12,7 @@ import { planChanges } from '../data/data-changes.ts';
 import { readContent } from '../data/selection.ts';
 import { parseProfileName } from '../framework/argument-parsers.ts';
 import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { notFound, usageError } from '../framework/command-error.ts';
 import { readDocument } from '../framework/document-file.ts';
 import { Listing } from '../framework/listing.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
@@ -77,11 +77,11 @@ function setCommand(): Command {
     .addHelpText('after', SET_NOTES)
     .action((name: string, flags: SetFlags, command: Command) => {
       if (flags.data === '-' && flags.cloud_init?.includes('-'))
-        throw new CommandError('only one of --data and --cloud-init can read standard input', EXIT.usage);
+        throw usageError('only one of --data and --cloud-init can read standard input');
       const files = readFlaggedBootFiles(flags.cloud_init);
       const data = flags.data === undefined ? null : readDocument(flags.data);
       if (typeof data?.tree === 'string')
-        throw new CommandError('--data: expected a file with lines such as "key: value"', EXIT.usage);
+        throw usageError('--data: expected a file with lines such as "key: value"');
       return withClient(command, (session) =>
         writeRetrying(() => planSet(name, { files, data, flags }, session), flags, session),
       );
@@ -189,7 +189,7 @@ function showCommand(): Command {
 
 async function printFile(name: string, file: BootFile, { client, signal }: ManageSession): Promise<void> {
   const state = await client.profiles.file(name, file, { signal });
-  if (!state.found) throw new CommandError(`the profile ${name} has no ${file}`, EXIT.notFound);
+  if (!state.found) throw notFound(`the profile ${name} has no ${file}`);
   const bytes = Buffer.from(state.value);
   process.stdout.write(process.stdout.isTTY ? withoutControls(bytes.toString()) : bytes);
 }

@@ -7,7 +7,7 @@ import {
   readRecord,
   refuseDuringRestore,
 } from '../access/cluster-record.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { conflict, unavailable } from '../framework/command-error.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Access, askEach, isStatus, type Plan } from './form-cluster.ts';
 import { type KeyDirectory, lackOfKeys } from './key-directory.ts';
@@ -70,9 +70,8 @@ export async function planAdditions(
   refuseDuringRestore(saved);
   const member = await findMember(saved, sources);
   if (member === undefined)
-    throw new CommandError(
+    throw unavailable(
       '--add: no member of the cluster responds; start the nodes, check that no firewall blocks port 9611, and run metadctl status',
-      EXIT.unavailable,
     );
   return {
     ...withNodesAt(addresses, updated(saved, member), keys),

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { type RecordedNode, readRecord } from '../access/cluster-record.ts';
 import { MemberChanges } from '../admin/member-changes.ts';
 import { readCluster, refuseOldCluster } from '../admin/read-cluster.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, unavailable, usageError } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { rethrowWith, withFlags } from './advice.ts';
 import { ClusterContext, directoryOfContext } from './cluster-context.ts';
@@ -54,8 +54,7 @@ export async function init(
   flags: InitFlags,
   program: ProgramOptions,
 ): Promise<void> {
-  if (flags.package !== undefined && flags.ssh === undefined)
-    throw new CommandError('--package needs --ssh', EXIT.usage);
+  if (flags.package !== undefined && flags.ssh === undefined) throw usageError('--package needs --ssh');
   const { ssh, listen, dir, context } = flags;
   const reword = (text: string) => withFlags(text, { dir, context }, { context });
   const print = (text: string) => program.print(reword(text));
@@ -175,7 +174,7 @@ async function expectRunning(nodes: readonly RecordedNode[], job: Job): Promise<
   const silence = findSilence(nodes, await askEach(nodes.map(endpointOf), job));
   if (silence === null) return true;
   tellToSetUp(nodes, job);
-  throw new CommandError(silence, EXIT.unavailable);
+  throw unavailable(silence);
 }
 
 export function describeAccess(node: Pick<RecordedNode, 'address'>, { keys }: Job): string {

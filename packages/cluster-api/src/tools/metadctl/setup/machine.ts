@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { PassThrough } from 'node:stream';
 import { readUserBytes } from '../../../common/files/user-file.ts';
 import { shellWord } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, unavailable, usageError } from '../framework/command-error.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import { type Ended, type RunOptions, reasonIn, run } from './run-program.ts';
 
@@ -54,9 +54,8 @@ export class Machine {
   /** Runs a script, which stops at the first command that fails. Returns the output. Throws a CommandError. */
   async run(script: string, values: Values = {}, input?: RunOptions['input']): Promise<string> {
     if (this.#lock === 'lost')
-      throw new CommandError(
+      throw unavailable(
         `${this.address}: the connection that locked that machine against other metadctl commands was closed; run this command again`,
-        EXIT.unavailable,
       );
     return this.#outputOf(await this.#start(`${ONE_AT_A_TIME}\n${script}`, values, { input }));
   }
@@ -126,8 +125,7 @@ export class Machine {
     if (code === 0) return afterLogin(stdout);
     const cause = reasonIn({ code, stdout: afterLogin(stdout), stderr: afterLogin(stderr) });
     const reason = `${this.address}: ${cause.replace(/^metadctl: /m, '')}`;
-    if (code === SSH_FAILED)
-      throw new CommandError(`${reason}\nRun this command again when the machine is back.`, EXIT.unavailable);
+    if (code === SSH_FAILED) throw unavailable(`${reason}\nRun this command again when the machine is back.`);
     throw new CommandError(reason, code === EXIT.conflict ? EXIT.conflict : EXIT.failed);
   }
 
@@ -143,7 +141,7 @@ export class Machine {
     const advice = isSudo
       ? `${this.#user} needs sudo without a password`
       : `Make sure that "ssh ${this.#user}@${this.address}" works, or specify another user with --ssh USER`;
-    return new CommandError(this.isLocal ? reason : `${reason}\n${advice}.`, EXIT.unavailable);
+    return unavailable(this.isLocal ? reason : `${reason}\n${advice}.`);
   }
 
   #start(script: string, values: Values, more: Partial<RunOptions>): Promise<Ended> {
@@ -169,5 +167,5 @@ function afterLogin(output: string): string {
 export function readPackage(file: string): Buffer {
   const bytes = readUserBytes(file, MAX_PACKAGE_BYTES);
   if (bytes.toString('latin1', 0, 21) === '!<arch>\ndebian-binary') return bytes;
-  throw new CommandError(`--package: ${file} is not a Debian package`, EXIT.usage);
+  throw usageError(`--package: ${file} is not a Debian package`);
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 
 /**
  * Chooses the address at which other machines will reach this one: that on the interface of the default route, else that
@@ -22,7 +22,7 @@ export function findOwnAddress(bridge: string | undefined): string {
   const [only, other] = candidates;
   if (only !== undefined && other === undefined) return only.address;
   const list = candidates.map(({ address }) => address).join(', ') || 'no address that others can reach';
-  throw new CommandError(`this machine has ${list}; choose the node's address with --address`, EXIT.usage);
+  throw usageError(`this machine has ${list}; choose the node's address with --address`);
 }
 
 /** Unlike `networkInterfaces`, this includes those that are down or have no address. */

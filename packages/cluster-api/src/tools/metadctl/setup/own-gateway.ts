@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { readUserText } from '../../../common/files/user-file.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { conflict, usageError } from '../framework/command-error.ts';
 import { withConnection } from '../framework/manage-command.ts';
 import { addGateway } from '../gateways/add-gateway.ts';
 import { connectionTo } from './form-cluster.ts';
@@ -32,9 +32,8 @@ export interface Bridged {
 export async function checkGateway(wanted: Bridged, { keys, options }: Job): Promise<void> {
   const names = interfaceNames();
   if (!names.includes(wanted.bridge))
-    throw new CommandError(
+    throw usageError(
       `--bridge: this machine has no network interface ${wanted.bridge}, only ${names.join(', ')}`,
-      EXIT.usage,
     );
   const failure = '--bridge needs the package metad-gateway';
   await runOrFail(['metad-gateway', '--version'], { signal: options.interruption(), failure });

@@ -1,5 +1,5 @@
 import { readRecord } from '../access/cluster-record.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, usageError } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { enrollmentSteps } from '../gateways/add-gateway.ts';
 import { ClusterContext } from './cluster-context.ts';
@@ -91,5 +91,5 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
 }
 
 function usage(text: string): CommandError {
-  return new CommandError(text, EXIT.usage);
+  return usageError(text);
 }

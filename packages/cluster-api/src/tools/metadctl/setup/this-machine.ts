@@ -6,7 +6,7 @@ import { readIdentity, renameDurably, syncDirectory } from '@metad/kv-store/inte
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatAddress, type ListenAddress, parseAddress } from '../../../common/values/address.ts';
-import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, usageError } from '../framework/command-error.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { writeIfMissing } from './new-file.ts';
 import { MAX_NODE_FILE_BYTES, type NodeFile, sharesClusterToken } from './node-file.ts';
@@ -52,9 +52,8 @@ export function refuseUsedMachine(): void {
 
 export async function expectOwnAddress(host: string): Promise<void> {
   if ((await findListenFault({ host, port: 0 })) !== null)
-    throw new CommandError(
+    throw usageError(
       `this machine does not have the address ${host}; if the address of the machine has changed, run metadctl cluster move NEW_ADDRESS`,
-      EXIT.usage,
     );
 }
 

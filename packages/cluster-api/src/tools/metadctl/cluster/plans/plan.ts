@@ -1,4 +1,4 @@
-import { CommandError, conflict, EXIT } from '../../framework/command-error.ts';
+import { CommandError, conflict, unavailable } from '../../framework/command-error.ts';
 import { DATA_DIR, SETTINGS_DIR } from '../../setup/node-settings.ts';
 import { listAddresses, mayHaveQuorum, type NodeFacts, nodeAt, type Survey } from './facts.ts';
 
@@ -24,7 +24,7 @@ interface Change {
 /** Returns the node of a machine that a command is to change, if it has one. Refuses a machine on which that would fail. */
 export function changeable(survey: Survey, address: string, change: Change = {}): NodeFacts | undefined {
   const silence = survey.unreached.get(address);
-  if (silence !== undefined) throw new CommandError(silence + (change.advice ?? ''), EXIT.unavailable);
+  if (silence !== undefined) throw unavailable(silence + (change.advice ?? ''));
   const node = nodeAt(survey, address);
   if (node === undefined) return undefined;
   if (node.fault !== null && !change.leavesProcess && !(change.certifies && node.needsCertificate)) {

@@ -1,6 +1,6 @@
 import { MIN_SKIP } from '@metad/kv-store/internal';
 import type { ClusterRecord } from '../../access/cluster-record.ts';
-import { CommandError, conflict, EXIT } from '../../framework/command-error.ts';
+import { CommandError, conflict, unavailable } from '../../framework/command-error.ts';
 import {
   describeSurvey,
   isRelated,
@@ -81,9 +81,8 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       '\nTo use other machines, specify their addresses.',
     )?.portFault;
     if (fault)
-      throw new CommandError(
+      throw unavailable(
         `${address}: the node is running, but a request to its manage port failed: ${fault}\nOpen port 9611 for this machine, and check that ${survey.keys} has the current manage-token.`,
-        EXIT.unavailable,
       );
   }
   // Nodes with other keys may be those of another site, whose backup is only copied here.
