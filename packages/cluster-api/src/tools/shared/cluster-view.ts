@@ -7,6 +7,7 @@ import {
   spareAmong,
   type WriteObstacle,
 } from '../../common/quorum/write-quorum.ts';
+import { listUpTo } from './text.ts';
 
 // Joins the statuses that the members report into one view of the cluster. Nodes report only facts: whether a read
 // barrier has passed lately, whether an fsync returns, and why a member gave no status. member-checks.ts and health.ts
@@ -328,8 +329,8 @@ const MAX_LISTED = 7;
 
 /** Formats `node 2, node 3`. A long list ends with `and 5 more`. */
 export function listNodes(nodes: readonly { readonly id: number }[]): string {
-  const names = nodes.slice(0, MAX_LISTED).map(({ id }) => `node ${id}`);
-  return names.join(', ') + (nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '');
+  const names = nodes.map(({ id }) => `node ${id}`);
+  return listUpTo(MAX_LISTED, names);
 }
 
 /** Returns a voter with a higher `leader_priority` than `leader`. */

@@ -13,7 +13,7 @@ import {
 import { type Finding, warningOf } from './health.ts';
 import type { Fault } from './member-checks.ts';
 import { describeDrive } from './reboots.ts';
-import { ago, formatSpan, plural, printable, shellWord } from './text.ts';
+import { ago, formatSpan, listUpTo, plural, printable, shellWord } from './text.ts';
 
 // The words for the condition of gateways. The node decides their states and problems, and this file adds the remedies.
 
@@ -194,9 +194,8 @@ export function countByState(gateways: readonly GatewayStatus[]): string {
 }
 
 export function listNames(gateways: readonly Pick<GatewayStatus, 'name'>[]): string {
-  const names = gateways.slice(0, MAX_NAMES).map(({ name }) => printable(name));
-  const more = gateways.length - MAX_NAMES;
-  return names.join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');
+  const names = gateways.map(({ name }) => printable(name));
+  return listUpTo(MAX_NAMES, names);
 }
 
 /** The start of the fingerprint of a key or a CA, as `metad-gateway status` shows it. */

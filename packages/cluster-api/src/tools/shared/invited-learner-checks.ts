@@ -10,7 +10,7 @@ import {
   STUCK,
 } from './member-checks.ts';
 import { slownessOf } from './slow-nodes.ts';
-import { formatSpan, plural, printable } from './text.ts';
+import { formatSpan, listUpTo, plural, printable } from './text.ts';
 
 // The health of invited learners: read replicas that have joined by an invitation. A cluster may have hundreds, and
 // does not trust them or depend on them. So their problems are only warnings, and are summarized by kind instead of by
@@ -126,11 +126,8 @@ export function findRefusedFaults({ members }: ClusterView): Fault[] {
   const refused = members.flatMap(({ status }) => status?.refused_learners ?? []);
   return [...Map.groupBy(refused, ({ reason }) => reason)].slice(0, MAX_REASONS).map(([reason, group]) => {
     const names = [...new Set(group.map(({ id, name }) => `node ${id} on ${name}`))];
-    const more = names.length > MAX_REFUSED_NAMES ? ` and ${names.length - MAX_REFUSED_NAMES} more` : '';
     return {
-      fault: printable(
-        `the cluster refuses ${names.slice(0, MAX_REFUSED_NAMES).join(', ')}${more}: ${reason}`,
-      ),
+      fault: printable(`the cluster refuses ${listUpTo(MAX_REFUSED_NAMES, names)}: ${reason}`),
       // "The reported cause" refers to `reason`, which the refusing voter has worded, and which may say what to do.
       remedy:
         'fix the reported cause, or stop metad on the refused learners. A refused learner serves nothing',

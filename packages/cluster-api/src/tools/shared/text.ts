@@ -46,3 +46,9 @@ export function shortTime(time: string): string {
 export function plural(count: number, noun: string, nouns = `${noun}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
 }
+
+/** Lists the first `max` names. A longer list ends like `and 5 more`. */
+export function listUpTo(max: number, names: readonly string[]): string {
+  const more = names.length - max;
+  return names.slice(0, max).join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');
+}

@@ -1,12 +1,11 @@
 import { dataPathOf, isAtOrBelow } from '@metad/kv-store/internal';
 import type { ErasePreview } from '@metad/metad-api/client';
-import { type Command, Option } from 'commander';
-import { duration, formatMs } from '../../../common/values/values.ts';
+import type { Command } from 'commander';
 import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
 import { notFound, unavailable, usageError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
-import { flagParser } from '../framework/flag-parser.ts';
+import { timeoutOption } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { readCluster } from './read-cluster.ts';
@@ -16,8 +15,6 @@ import { readCluster } from './read-cluster.ts';
 // - An invited learner is an untrusted read replica that joined by an invitation.
 // - In a node's status, `erased_version` is the last erase that the node has applied, and `cleared_version` is the last
 //   erase whose values have also left its files.
-
-const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 
 interface EraseFlags {
   readonly host?: string;
@@ -42,12 +39,10 @@ export function eraseCommand(): Command {
     .option('--force', 'Rewrite the files of all nodes even if the path has no current or old values')
     .option('--dry_run', 'Show what would be erased, and change nothing')
     .addOption(
-      new Option(
-        '--timeout <time>',
+      timeoutOption(
         'How long to wait for all nodes to erase the values from their disks, such as 90s or 10m',
-      )
-        .argParser(flagParser(duration(WAIT_MS)))
-        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
+        300_000,
+      ),
     )
     .action((given: string | undefined, flags: EraseFlags, command: Command) => {
       const path = pathOf(given, flags.host);

@@ -3,7 +3,7 @@ import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { formatSpan, printable, shortTime } from '../../shared/text.ts';
-import { CommandError, statusOf, usageError } from '../framework/command-error.ts';
+import { CommandError, onStatus, usageError } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
@@ -179,13 +179,8 @@ function rowOf(invitation: Invitation): string[] {
 
 /** Returns the ids of the valid invitations, or none if the client may not list them. */
 export async function readValidInvitations({ client, signal }: ManageSession): Promise<string[]> {
-  try {
-    const found = await client.cluster.invitations({ signal });
-    return found.filter(({ state }) => state === 'valid').map(({ id }) => id);
-  } catch (error) {
-    if (statusOf(error) === 403) return [];
-    throw error;
-  }
+  const found = await client.cluster.invitations({ signal }).catch(onStatus(403, []));
+  return found.filter(({ state }) => state === 'valid').map(({ id }) => id);
 }
 
 /** Throws a CommandError with `message` if the node is an invited learner. */

@@ -16,8 +16,8 @@ import {
 } from '../../shared/cluster-view.ts';
 import { findNonMemberFault } from '../../shared/health.ts';
 import { checkMembers, NOT_CAUGHT_UP, STATUS_HIDDEN } from '../../shared/member-checks.ts';
-import { printable } from '../../shared/text.ts';
-import { CommandError, notFound, statusOf, unavailable } from '../framework/command-error.ts';
+import { listUpTo, printable } from '../../shared/text.ts';
+import { CommandError, notFound, onStatus, unavailable } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
 import { readValidInvitations, refuseInvited } from './invitations.ts';
@@ -190,13 +190,7 @@ export class MemberChanges {
    */
   async #deleteRejoinRecord({ asked: basedOn }: ClusterView, id: number): Promise<boolean> {
     const { client, signal } = this.#session;
-    try {
-      await client.cluster.removeLearner(id, { signal, basedOn });
-      return true;
-    } catch (error) {
-      if (statusOf(error) === 404) return false;
-      throw error;
-    }
+    return await client.cluster.removeLearner(id, { signal, basedOn }).then(() => true, onStatus(404, false));
   }
 
   /**
@@ -242,7 +236,7 @@ export class MemberChanges {
     if (invitations.length === 0) return;
     hideProgress();
     this.#session.warn(
-      `learners that join with the existing invitations (${listIds(invitations)}) still trust the key of ${listNodes(leaving)}. ` +
+      `learners that join with the existing invitations (${listUpTo(3, invitations)}) still trust the key of ${listNodes(leaving)}. ` +
         'If an untrusted person could read that key from the old disk, revoke the invitations with metadctl invitation revoke',
     );
   }
@@ -359,10 +353,6 @@ function findDanger({ members, voters: present }: ClusterView, voters: readonly 
 /** Whether the queried node follows a leader whose status it may not read. */
 function isLeaderStatusHidden({ members }: ClusterView): boolean {
   return members.some((member) => member.role === 'leader' && isStatusHidden(member));
-}
-
-function listIds(ids: readonly string[]): string {
-  return [...ids.slice(0, 3), ...(ids.length > 3 ? [`and ${ids.length - 3} more`] : [])].join(', ');
 }
 
 function findMember({ members, invited }: ClusterView, id: number): Member | undefined {

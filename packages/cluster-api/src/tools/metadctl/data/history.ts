@@ -5,14 +5,13 @@ import { type RemedyTexts, refusalText } from '../../shared/error-texts.ts';
 import { hasInheritedTime } from '../../shared/history-time.ts';
 import { undoDifferences } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
-import { notFound } from '../framework/command-error.ts';
+import { notFound, onStatus } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { awaitPreview } from '../framework/preview.ts';
 import { formatReachReport, reachReportOf } from '../framework/reach.ts';
 import { joinWarnings, undoAdvice } from '../framework/write.ts';
-import { isForbidden } from './selection.ts';
 
 /** How many changes `history` shows for one version. `diff` shows more. */
 const MAX_SHOWN = 6;
@@ -171,10 +170,7 @@ async function findEntry(
   signal: AbortSignal,
 ): Promise<FoundEntry | null> {
   const read = (partial: boolean) =>
-    client.history('/', { before: version + 1, limit: 1, partial, signal }).catch((error: unknown) => {
-      if (isForbidden(error)) return null;
-      throw error;
-    });
+    client.history('/', { before: version + 1, limit: 1, partial, signal }).catch(onStatus(403, null));
   const fullPage = await read(false);
   const entry = (fullPage ?? (await read(true)))?.changes[0];
   if (fullPage === null && entry?.version !== version) return null;

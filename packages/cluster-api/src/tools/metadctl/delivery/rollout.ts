@@ -5,7 +5,7 @@ import { duration, formatMs } from '../../../common/values/values.ts';
 import { ago, plural, printable } from '../../shared/text.ts';
 import { parseVersion } from '../data/history.ts';
 import { CommandError, usageError } from '../framework/command-error.ts';
-import { flagParser } from '../framework/flag-parser.ts';
+import { flagParser, timeoutOption } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
@@ -24,7 +24,6 @@ const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
 const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
 const MAX_NAMED_FAILURES = 3;
 const LIMITS = { standard: 100, max: 1000 };
-const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
 /**
  * With `--active`, a poll that reports a complete rollout is repeated if it took longer than this. The delay may have
@@ -93,10 +92,7 @@ export function rolloutCommand(): Command {
       ).implies({ applied: true }),
     )
     .addOption(
-      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
-        .argParser(flagParser(duration(WAIT_MS)))
-        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard))
-        .implies({ wait: true }),
+      timeoutOption('How long to wait, such as 90s or 10m; implies --wait', 300_000).implies({ wait: true }),
     )
     .option(
       '--active <time>',
@@ -134,23 +130,14 @@ function failureOf(rollout: GateResult, flags: RolloutFlags): string {
   const { outcome, version, counts, supersededBy: later, minApplied = 0 } = rollout;
   const { applied = 0, delivered, behind, idle, unknown } = counts;
   if (outcome === 'failed') return failedHostsOf(rollout);
+  const goal = flags.applied ? 'applied' : 'delivered';
   if (outcome === 'superseded')
-    return flags.applied
-      ? `version ${version} can't be applied any more: version ${later} has replaced it before every host had applied it`
-      : `version ${version} can't be delivered any more: version ${later} has replaced it before every host was sent it`;
+    return `version ${version} can't be ${goal} any more: version ${later} has replaced it before every host ${flags.applied ? 'had applied' : 'was sent'} it`;
   const unapplied = flags.applied ? `${numberOf(delivered)} only delivered, ` : '';
   const remaining = `${unapplied}${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
-  if (applied < minApplied)
-    return flags.wait
-      ? `version ${version} is applied on ${plural(applied, 'host')} after ${formatMs(flags.timeout)}, but --min-applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`
-      : `version ${version} is applied on ${plural(applied, 'host')} so far, but --min-applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
-  if (flags.wait)
-    return flags.applied
-      ? `version ${version} is not applied after ${formatMs(flags.timeout)}: ${remaining}`
-      : `version ${version} is not delivered after ${formatMs(flags.timeout)}: ${remaining}`;
-  return flags.applied
-    ? `version ${version} is not applied yet: ${remaining}`
-    : `version ${version} is not delivered yet: ${remaining}`;
+  const waited = flags.wait ? `after ${formatMs(flags.timeout)}` : null;
+  if (applied >= minApplied) return `version ${version} is not ${goal} ${waited ?? 'yet'}: ${remaining}`;
+  return `version ${version} is applied on ${plural(applied, 'host')} ${waited ?? 'so far'}, but --min-applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
 }
 
 /** Lists some of the failed hosts. Those that were failing before the version are listed only if there are no others. */

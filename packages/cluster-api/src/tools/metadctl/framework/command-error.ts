@@ -1,3 +1,5 @@
+import { printable } from '../../shared/text.ts';
+
 /** The exit codes of metadctl. */
 export const EXIT = {
   done: 0,
@@ -45,4 +47,17 @@ export function nothingAt(path: string): CommandError {
 /** The HTTP status of a refused request. */
 export function statusOf(error: unknown): unknown {
   return error instanceof Error && 'status' in error ? error.status : undefined;
+}
+
+/** Returns a handler for `catch` that turns a refusal with this HTTP status into `fallback`. */
+export function onStatus<T>(status: number, fallback: T): (error: unknown) => T {
+  return (error) => {
+    if (statusOf(error) === status) return fallback;
+    throw error;
+  };
+}
+
+/** A handler for `catch` that gives a 409 the exit code of a conflict. */
+export function rethrowConflict(error: unknown): never {
+  throw error instanceof Error && statusOf(error) === 409 ? conflict(printable(error.message)) : error;
 }

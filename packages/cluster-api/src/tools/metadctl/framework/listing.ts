@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import type { ManageSession } from './manage-command.ts';
+import { formatTable } from './output.ts';
 
 /** One item in each form of output. */
 export interface ListEntry {
@@ -54,21 +55,11 @@ export class Listing {
         this.#held = items.pop() ?? '';
         return [first, ...items.map((item) => `${item},`)];
       }
-      case 'table':
-        return this.#table([
-          ...(this.#isEmpty ? [this.#headings] : []),
-          ...entries.map(({ cells }) => cells),
-        ]);
+      case 'table': {
+        const rows = entries.map(({ cells }) => cells);
+        return [formatTable(this.#isEmpty ? [this.#headings, ...rows] : rows, this.#widths)];
+      }
     }
-  }
-
-  #table(rows: readonly (readonly string[])[]): string[] {
-    const widths = this.#widths;
-    for (const row of rows)
-      for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length);
-    return rows.map((row) =>
-      row.map((cell, at) => (at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join('  '),
-    );
   }
 }
 

@@ -47,11 +47,10 @@ export function leavesOf(content: MetadataValue, path = ''): [path: string, valu
   return Object.entries(content).flatMap(([name, value]) => leavesOf(value, `${path}/${name}`));
 }
 
-/** Formats rows in columns, separated by two blanks. */
-export function formatTable(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, at) =>
-    rows.reduce((widest, row) => Math.max(widest, row[at]?.length ?? 0), 0),
-  );
+/** Formats rows in columns, separated by two blanks. `widths` carries the widths from one part of a table to the next. */
+export function formatTable(rows: readonly (readonly string[])[], widths: number[] = []): string {
+  for (const row of rows)
+    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length);
   return rows
     .map((row) =>
       row.map((cell, at) => (at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join('  '),

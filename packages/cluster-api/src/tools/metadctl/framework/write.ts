@@ -5,8 +5,7 @@ import type { Difference } from '../../shared/differences.ts';
 import { warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
 import { unplannedDifferences } from '../../shared/previews.ts';
 import { describeReach } from '../../shared/reach.ts';
-import { printable } from '../../shared/text.ts';
-import { conflict, statusOf } from './command-error.ts';
+import { conflict, onStatus, rethrowConflict, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { formatDifferences, printedChanges } from './format-differences.ts';
 import { type ManageCommand, type ManageSession, manageCommand } from './manage-command.ts';
@@ -157,10 +156,10 @@ export async function writeRetrying(
   try {
     for (let attempt = 1; ; attempt += 1) {
       if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
-      const plan = await nullIfConditionFails(withPreview(await makePlan(), flags, session));
+      const plan = await withPreview(await makePlan(), flags, session).catch(onStatus(412, null));
       if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
         return await confirmAndSend(plan, flags, session);
-      const result = plan && (await nullIfConditionFails(send(plan, session)));
+      const result = plan && (await send(plan, session).catch(onStatus(412, null)));
       if (plan !== null && result !== null) {
         showDifferences(plan, flags, session);
         return showResult(plan, result, session);
@@ -172,16 +171,7 @@ export async function writeRetrying(
     if (!(error instanceof Error) || statusOf(error) === undefined) throw error;
     // The user has not seen the batch, so the position of an operation means nothing.
     error.message = withoutOperation(error);
-    throw statusOf(error) === 409 ? conflict(printable(error.message)) : error;
-  }
-}
-
-async function nullIfConditionFails<T>(asking: Promise<T>): Promise<T | null> {
-  try {
-    return await asking;
-  } catch (error) {
-    if (statusOf(error) === 412) return null;
-    throw error;
+    rethrowConflict(error);
   }
 }
 

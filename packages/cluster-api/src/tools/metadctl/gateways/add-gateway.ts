@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
+import { CommandError, conflict, onStatus } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /** Says which NICs of a hypervisor are in a network. Without a bridge, `metad-gateway setup` fills it in. */
@@ -177,12 +177,8 @@ async function maybeCreateNetwork(network: string, { client, signal }: Session):
     if ((await records.page({ network, pageSize: 1, signal })).items.length > 0) return false;
   for await (const { address } of client.clients.list({ signal }))
     if (networkNameOf(address) === network) return false;
-  try {
-    await client.networks.put(network, { holdUnregistered: true }, { onlyIf: 'absent', signal });
-    return true;
-  } catch (error) {
-    // Somebody else has just given it settings.
-    if (statusOf(error) === 412) return false;
-    throw error;
-  }
+  // After a 412, somebody else has just given the network settings.
+  return await client.networks
+    .put(network, { holdUnregistered: true }, { onlyIf: 'absent', signal })
+    .then(() => true, onStatus(412, false));
 }

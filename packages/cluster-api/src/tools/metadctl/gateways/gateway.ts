@@ -1,16 +1,15 @@
 import { basename } from 'node:path';
 import type { AssignedNetwork } from '@metad/metad-api/client';
 import { BRIDGE_NAME, BRIDGE_PATTERN, GATEWAY_NAME, MAX_VLAN } from '@metad/metad-api/internal';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { isLoopback } from '../../../common/values/address.ts';
-import { duration, formatMs } from '../../../common/values/values.ts';
 import { shortDigest } from '../../shared/gateway-checks.ts';
 import { plural, printable, shellWord, shortTime } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { usageError } from '../framework/command-error.ts';
 import { confirm, hasTerminal } from '../framework/confirm.ts';
-import { flagParser } from '../framework/flag-parser.ts';
+import { timeoutOption } from '../framework/flag-parser.ts';
 import { connectionFlagsOf, type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import {
   type AddedGateway,
@@ -163,8 +162,6 @@ async function warnOfLosses(
   for (const warning of warnings) warn(printable(warning));
 }
 
-const WAIT_MS = { min: 1000, max: 3_600_000, standard: 60_000 };
-
 const ASSIGN_EXAMPLE = `
 A gateway accepts networks only on the bridges that were passed to metadctl gateway add --managed-bridges. For example:
 
@@ -214,10 +211,9 @@ function assignCommand(): Command {
       'Wait until the gateways confirm that they have applied their assigned networks and preferred nodes',
     )
     .addOption(
-      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
-        .argParser(flagParser(duration(WAIT_MS)))
-        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard))
-        .implies({ wait: true }),
+      timeoutOption('How long to wait, such as 90s or 10m; implies --wait', 60_000, 3_600_000).implies({
+        wait: true,
+      }),
     )
     .addHelpText('after', ASSIGN_EXAMPLE)
     .sessionAction(async (session, names: string[], flags: AssignFlags) => {

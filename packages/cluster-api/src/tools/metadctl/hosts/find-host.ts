@@ -9,7 +9,7 @@ import {
   missingHost,
   readAddressWithoutHost,
 } from '../../shared/hosts/host.ts';
-import { printable } from '../../shared/text.ts';
+import { listUpTo, printable } from '../../shared/text.ts';
 import { CommandError, EXIT, notFound, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
@@ -89,9 +89,7 @@ export async function describeLabel(text: string, session: ManageSession): Promi
 
 function describeNamed(hosts: readonly ManagedHost[]): string | null {
   const names = hosts.map(({ name }) => name);
-  if (names.length === 0) return null;
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
-  return `a VM with that name is registered as ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+  return names.length === 0 ? null : `a VM with that name is registered as ${listUpTo(MAX_NAMED, names)}`;
 }
 
 export async function readCondition(

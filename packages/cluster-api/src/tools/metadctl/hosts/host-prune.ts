@@ -5,7 +5,7 @@ import { conditionLines } from '../../shared/hosts/conditions.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { conflict, statusOf } from '../framework/command-error.ts';
+import { conflict, rethrowConflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
@@ -97,10 +97,5 @@ function planPruning(hosts: OrphanList['hosts'], version: number): PlannedWrite 
 
 async function askGateways({ network }: PruneFlags, { client, signal }: ManageSession) {
   process.stderr.write('Asking the gateways for their VMs. This can take 30 seconds.\n');
-  try {
-    return await client.hosts.orphans({ network, signal });
-  } catch (error) {
-    if (!(error instanceof Error) || statusOf(error) !== 409) throw error;
-    throw conflict(printable(error.message));
-  }
+  return await client.hosts.orphans({ network, signal }).catch(rethrowConflict);
 }

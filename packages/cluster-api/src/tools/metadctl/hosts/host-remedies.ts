@@ -5,7 +5,7 @@ import { recordDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { collect, parseAddress } from '../framework/argument-parsers.ts';
-import { conflict, statusOf } from '../framework/command-error.ts';
+import { conflict, rethrowConflict } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { HOST_ARGUMENT, readCondition, readOwner, selectExistingHost } from './find-host.ts';
@@ -21,11 +21,7 @@ export function enrollCommand(): Command {
     .sessionAction(async (session, nic: string) => {
       const { version, warnings = [] } = await session.client.hosts
         .enroll(nic, { signal: session.signal })
-        .catch((error: unknown) => {
-          throw error instanceof Error && statusOf(error) === 409
-            ? conflict(printable(error.message))
-            : error;
-        });
+        .catch(rethrowConflict);
       warnings.forEach(session.warn);
       const { name = '', profiles = [] } = (await readOwner(nic, session)).record ?? {};
       const text = `${nic} is enrolled as the host ${name}, with the profiles: ${profiles.join(', ') || 'none'}.`;

@@ -1,19 +1,17 @@
 import { allAddressesOf, DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import type { HostReport } from '@metad/metad-api/client';
 import { addressOf, canonicalClient } from '@metad/metad-api/internal';
-import { type Command, Option } from 'commander';
-import { duration, formatMs } from '../../../common/values/values.ts';
+import type { Command } from 'commander';
+import { formatMs } from '../../../common/values/values.ts';
 import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { printable } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, notFound } from '../framework/command-error.ts';
-import { flagParser } from '../framework/flag-parser.ts';
+import { timeoutOption } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { HOST_ARGUMENT, OR_BY_VM, selectExistingHost, UnknownName } from './find-host.ts';
-
-const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 
 /** The `host` commands for reports: the SSH host keys and the Windows password that a guest posts after its boot. */
 export const REPORT_COMMANDS = [waitCommand, reportCommand, knownHostsCommand, passwordCommand, resetCommand];
@@ -25,11 +23,7 @@ function waitCommand(): Command {
       '--password',
       'Wait until the host posts its encrypted Windows password, instead of waiting for its boot report',
     )
-    .addOption(
-      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m')
-        .argParser(flagParser(duration(WAIT_MS)))
-        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
-    )
+    .addOption(timeoutOption('How long to wait, such as 90s or 10m', 600_000))
     .sessionAction(async (session, text: string, flags: { password?: true; timeout: number }) => {
       const endsAt = performance.now() + flags.timeout;
       const name = await awaitName(text, flags.timeout, session);
