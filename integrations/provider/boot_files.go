@@ -15,8 +15,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// Boot files are the documents, such as user-data, that cloud-init fetches for a host. Four attributes can set them: as text or
-// in base64, and each also write-only (_wo). The state has a checksum of each file, to detect drift.
+// Four attributes can set boot files: as text or in base64, and each also write-only (_wo). The state has a checksum of each file,
+// to detect drift.
 
 const checksumsAttributeName = "boot_files_sha256"
 

@@ -15,8 +15,7 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// A grant says which metadata a host or a range sees. It has two parts: the mapping links keys below /self to paths of the
-// data, and the rules allow or forbid reading paths.
+// This file has the attributes `mapping` and `rules` of hosts and ranges.
 
 var (
 	mappingAttribute = schema.DynamicAttribute{

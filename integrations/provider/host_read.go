@@ -45,8 +45,8 @@ func identityOf(stored object) any {
 	return identity
 }
 
-// differingGrants returns the attribute `differs`: each address whose grant (mapping and rules) is not the host's own, with that
-// grant as JSON. The key `@NETWORK` stands for the next address that the host gets in that network.
+// differingGrants returns the attribute `differs`: each address whose grant is not the host's own, with that grant as JSON. The key
+// `@NETWORK` stands for the next address that the host gets in that network.
 func differingGrants(stored object) object {
 	differs, own := object{}, grantOf(stored)
 	for member, prefix := range map[string]string{"differs": "", "macsDiffer": "", "next": "@"} {

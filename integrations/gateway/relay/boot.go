@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// This file sets the deadlines for boot files: the documents, such as user-data, that cloud-init fetches while a guest boots.
+// This file sets the deadlines for boot files.
 
 // The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes.
 var bootPath = regexp.MustCompile(`^/(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/(?:meta|user)-data)(?:/|$)`)

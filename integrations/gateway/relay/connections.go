@@ -23,8 +23,7 @@ import (
 const (
 	// A node closes an idle connection after 75 seconds.
 	maxIdleTime = 30 * time.Second
-	// Limits the headers of a node's response. The node may be a learner (a replica that does not vote), which may be
-	// less trusted than the hypervisor.
+	// Limits the headers of a node's response. The node may be a learner, which may be less trusted than the hypervisor.
 	maxResponseHeadBytes = 64 << 10
 	// HTTP/2's flow control windows. The first is the most that the gateway buffers for a guest that reads slowly. A node
 	// allows 4,096 streams on a connection, so all streams together fill at most half of the connection's window. Slow guests

@@ -15,8 +15,7 @@ import (
 // The gateway remembers the members of this many clusters. So it can return to the original cluster after a mistaken restore.
 const maxClusters = 3
 
-// The roles of a node. A learner is a replica that does not vote. An invited learner has joined with an invitation, and is
-// trusted less than the other members.
+// The roles of a node. An invited learner has joined with an invitation, and is trusted less than the other members.
 const voter, learner, invited = "voter", "learner", "invited"
 
 // identity is what a node says about itself. It is empty until the node has responded, or a member list has its URL.

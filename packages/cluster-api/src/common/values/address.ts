@@ -8,7 +8,7 @@ export interface ListenAddress {
   readonly port: number;
 }
 
-/** An additional metadata port, whose clients are in one network: a named address space, such as that of a tenant. */
+/** An additional metadata port, whose clients are in one network. */
 export interface NetworkListener {
   readonly network: string;
   readonly address: ListenAddress;

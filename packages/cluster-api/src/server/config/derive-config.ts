@@ -53,7 +53,7 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   checkSizes(check);
   checkSnapshots(check);
   checkProxies(check);
-  // Null unless this node is an invited learner: an untrusted read replica that joins by an invitation.
+  // Null unless this node is an invited learner.
   const invitedStart = chooseInvitedStart(check);
   checkPorts(check, invitedStart === null);
   checkDirectory(check);

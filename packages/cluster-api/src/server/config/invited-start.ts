@@ -6,8 +6,7 @@ import type { Start } from './node-config.ts';
 import { checkFileMode } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
-// An invited learner is an untrusted read replica that joins by an invitation: a secret string that the operator saves
-// in a file. This file detects such a node, and checks its settings.
+// Detects an invited learner, and checks its settings.
 
 /** The file with an invited learner's private key. Its presence marks the data directory as an invited learner's. */
 export const LEARNER_KEY_FILE = 'learner-key';

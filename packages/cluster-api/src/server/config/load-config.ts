@@ -93,8 +93,8 @@ function firstOfEach(sources: readonly SettingsSource[]): Map<string, GivenValue
 }
 
 /**
- * Removes the settings whose value is an invitation, and returns an error for each. An invitation is the secret with
- * which a learner joins a cluster, so it belongs in a file, and no message may quote it.
+ * Removes the settings whose value is an invitation, and returns an error for each. An invitation is a secret, so it
+ * belongs in a file, and no message may quote it.
  */
 function removeInvitations(given: Map<string, GivenValue>): string[] {
   const misplaced = [...given].filter(([, { value }]) => hasInvitation(JSON.stringify(value)));

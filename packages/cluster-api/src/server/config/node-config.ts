@@ -22,10 +22,7 @@ export type Start =
   /** Bootstraps a cluster with these members. This node is one of them. */
   | { readonly type: 'initialCluster'; readonly members: ReadonlyMap<NodeId, string> };
 
-/**
- * An invited learner: an untrusted read replica that joins with an invitation, or has joined with one earlier. Its id
- * is derived from its key; see `withLearnerId`.
- */
+/** The id of an invited learner is derived from its key; see `withLearnerId`. */
 export interface InvitedStart {
   readonly type: 'invited';
   /** Null if no invitation was given. The learner can then only continue as a member, or return after an absence. */

@@ -90,8 +90,8 @@ function importCommand(textOf: (name: string) => string): string {
   const words = ['metadctl', 'import', 'etcd', hasTls ? node.replace(/^(?:https?:\/\/)?/, 'https://') : node];
   for (const [name, flag] of Object.entries(IMPORT_FLAGS))
     if (textOf(name) !== '') words.push(flag, textOf(name));
-  // The import turns each group of the original Metad into a network (a named address space). This node's clients do
-  // not specify a network, so their group must become the default network.
+  // The import turns each group of the original Metad into a network. This node's clients do not specify a network, so
+  // their group must become the default network.
   if (!['', 'default'].includes(textOf('group'))) words.push('--group', `${textOf('group')}=default`);
   if (textOf('username') !== '')
     words.push('--source-user', textOf('username'), '--source-password-file', 'FILE');

@@ -13,9 +13,8 @@ interface TickedParts {
 }
 
 /**
- * Runs the periodic work for invited learners (untrusted read replicas that join by an invitation). Any other node
- * updates the voter list, which tells those learners whom to trust, and removes absent learners. An invited learner
- * saves its voter list.
+ * Runs the periodic work for invited learners. Any other node updates the voter list, which tells those learners whom
+ * to trust, and removes absent learners. An invited learner saves its voter list.
  */
 export function startLearnerTicker({ node, learners, ownMembership }: TickedParts, tasks: TaskGroup): void {
   ownMembership?.start();

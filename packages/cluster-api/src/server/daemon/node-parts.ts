@@ -115,8 +115,8 @@ export class NodeParts {
   readonly #gate: PeerGate;
   readonly #supportedLevels: SupportedLevels;
   /**
-   * The key by which invited learners (untrusted read replicas that join by an invitation) know this node. Null on such
-   * a learner, or if a full disk kept the key from being saved.
+   * The key by which invited learners know this node. Null on such a learner, or if a full disk kept the key from being
+   * saved.
    */
   readonly #nodeKey: KeyPair | null;
   readonly #voterLists: VoterLists;

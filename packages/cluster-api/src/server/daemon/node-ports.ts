@@ -19,7 +19,7 @@ export interface ClusterHandlers {
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface BoundPorts extends HttpPorts {
-  /** 0 on an invited learner (an untrusted read replica), which has no cluster port. */
+  /** 0 on an invited learner, which has no cluster port. */
   readonly cluster: number;
 }
 

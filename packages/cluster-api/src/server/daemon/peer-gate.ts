@@ -45,8 +45,8 @@ interface PeerGateParts {
 interface PeerGateOptions {
   readonly levels: SupportedLevels;
   /**
-   * The key by which invited learners (untrusted read replicas) know this node. Null on an invited learner, or if a
-   * full disk kept it from being saved.
+   * The key by which invited learners know this node. Null on an invited learner, or if a full disk kept it from being
+   * saved.
    */
   readonly key: KeyPair | null;
   /** The handlers for the peer requests that the HTTP thread serves. */

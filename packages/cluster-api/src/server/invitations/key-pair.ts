@@ -13,8 +13,7 @@ import { namingFile, writeDurably } from '@metad/kv-store/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 
-// Voters and invited learners (untrusted read replicas that join by an invitation) authenticate each other with Ed25519
-// keys. The replicated state has only the public keys.
+// Voters and invited learners authenticate each other with Ed25519 keys. The replicated state has only the public keys.
 //
 // - A voter's private key is the file `node-key` in its data directory. Its public key is in the voter list.
 // - A learner's private key is the file `learner-key`. Its public key is the `instance` of its membership record.

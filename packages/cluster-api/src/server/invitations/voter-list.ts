@@ -2,12 +2,11 @@ import { nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from './key-pair.ts';
 
-// The voter list tells an invited learner (an untrusted read replica that joins by an invitation) which voters to dial
-// and to trust, with their addresses and public keys. Each list has a serial, and is signed by a voter of the list
-// before it. An invitation contains the list that was current when it was created. From that list on, the learner
-// follows the chain of signatures, and saves the last list that it has reached. So the learner still trusts the cluster
-// after all voters were replaced. And it never goes back to a lower serial, so a removed voter can't regain its trust
-// with an old list.
+// The voter list tells an invited learner which voters to dial and to trust, with their addresses and public keys. Each
+// list has a serial, and is signed by a voter of the list before it. An invitation contains the list that was current
+// when it was created. From that list on, the learner follows the chain of signatures, and saves the last list that it
+// has reached. So the learner still trusts the cluster after all voters were replaced. And it never goes back to a
+// lower serial, so a removed voter can't regain its trust with an old list.
 //
 // Stored and transmitted data call a voter list a "roster".
 

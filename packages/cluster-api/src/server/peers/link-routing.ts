@@ -11,10 +11,7 @@ import type { DigestMark } from './wire/frame.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
 import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
-/**
- * The transport's view of the links that invited learners (untrusted read replicas) open with this node. `LearnerLinks`
- * implements it.
- */
+/** The transport's view of the links that invited learners open with this node. `LearnerLinks` implements it. */
 export interface LearnerAcceptor {
   start(): void;
   stop(): void;

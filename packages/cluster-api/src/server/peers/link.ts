@@ -158,7 +158,7 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Asks the peer to sign an identity token (a JWT for a guest). */
+  /** Asks the peer to sign an identity token. */
   signToken(request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
     const hasCapacity =
       this.#tokenCalls.size < this.#options.limits.maxCallsPerLink &&
@@ -172,7 +172,7 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Asks an invited learner (an untrusted read replica) for its status. Null: it has not responded. */
+  /** Asks an invited learner for its status. Null: it has not responded. */
   askStatus(timeoutMs: number): Promise<string | null> {
     const { id, outcome } = this.#statusCalls.expect(timeoutMs);
     this.#sendOrDrop({ type: 'statusCall', id });

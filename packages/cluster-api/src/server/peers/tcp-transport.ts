@@ -26,7 +26,7 @@ export interface TcpTransportOptions {
   readonly token: ClusterToken;
   /** Default: plain connections. */
   readonly security?: LinkSecurity;
-  /** Default: this node takes no invited learners (untrusted read replicas that join by an invitation). */
+  /** Default: this node takes no invited learners. */
   readonly learners?: LearnerAcceptor;
   readonly limits?: Partial<PeerLimits>;
   /** The peer protocols of this release, unless given. */

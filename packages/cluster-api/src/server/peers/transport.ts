@@ -13,8 +13,8 @@ import type { TokenOutcome } from './wire/token-call.ts';
 // carries frames: Raft messages, calls that expect a response, snapshots, digests and pings. A digest is a hash of all
 // entries that a node has applied; nodes compare them to find diverged data.
 //
-// invited/voter-links.ts implements the transport of an invited learner: an untrusted read replica that joins by an
-// invitation. tcp-transport.ts implements that of all other nodes, the trusted ones.
+// invited/voter-links.ts implements the transport of an invited learner. tcp-transport.ts implements that of all other
+// nodes, the trusted ones.
 
 /** The callbacks of a transport to its node. */
 export interface PeerHandlers {
@@ -34,7 +34,7 @@ export interface PeerHandlers {
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
   /** Executes a call that another node has forwarded. `signal` cancels a membership change. Never rejects. */
   call(call: Call, from: PeerIdentity, signal?: AbortSignal): Promise<CallOutcome>;
-  /** Signs an identity token (a JWT for a guest) at a peer's request. Never rejects. Default: refuses. */
+  /** Signs an identity token at a peer's request. Never rejects. Default: refuses. */
   signToken?(request: SigningRequest): Promise<TokenOutcome>;
   /** Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no response. */
   status?(): Promise<string>;

@@ -22,10 +22,9 @@ export interface GrantFlags {
 }
 
 /**
- * Applies changes to a grant (a mapping with its access rules), and lets the rules follow the mapping. A target is a
- * path of the data that a key of the mapping leads to. A new target gets a rule that allows it, unless it has a rule. A
- * target that no key has any more loses the allowing rule. The derived rules (see derived-rules.ts) are generated
- * again.
+ * Applies changes to a grant, and lets the rules follow the mapping. A target is a path of the data that a key of the
+ * mapping leads to. A new target gets a rule that allows it, unless it has a rule. A target that no key has any more
+ * loses the allowing rule. The derived rules (see derived-rules.ts) are generated again.
  */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   if (flags.reset_rules) {

@@ -7,8 +7,7 @@ import {
 import type { AccessRule, Grant as GrantDocument, ManagedHost, Mapping } from '@metad/metad-api/client';
 import { type Difference, differencesBetween } from './differences.ts';
 
-// A grant is a client's mapping (the keys of its `/self`, and the data that they lead to) together with its access
-// rules. It has three forms: the API's nested `GrantDocument`, the `StoredGrant` of kv-store, and the flat `Grant` that
+// A grant has three forms: the API's nested `GrantDocument`, the `StoredGrant` of kv-store, and the flat `Grant` that
 // the tools edit and compare. This file converts between them.
 
 /** The data that a key leads to: one path, or several paths (layers) that are merged, of which later ones win. */

@@ -9,8 +9,8 @@ import {
 import type { Fault } from './member-checks.ts';
 import { printable } from './text.ts';
 
-// The health warnings about guests (running VMs): a network in which many are refused, or in which some have failed to
-// apply a change. The node counts them, and decides which networks are locked out. This file words the cause and the remedy.
+// The health warnings about guests: a network in which many are refused, or in which some have failed to apply a
+// change. The node counts them, and decides which networks are locked out. This file words the cause and the remedy.
 
 const MAX_NAMED_NETWORKS = 10;
 /** Enough for one attempt in a large fleet. */

@@ -12,9 +12,8 @@ import {
 import { slownessOf } from './slow-nodes.ts';
 import { formatSpan, listUpTo, plural, printable } from './text.ts';
 
-// The health of invited learners: read replicas that have joined by an invitation. A cluster may have hundreds, and
-// does not trust them or depend on them. So their problems are only warnings, and are summarized by kind instead of by
-// node.
+// The health of invited learners. A cluster may have hundreds, and does not trust them or depend on them. So their
+// problems are only warnings, and are summarized by kind instead of by node.
 
 /**
  * A check for one problem of an invited learner. Its texts quote nothing that a learner reports, so one line can cover

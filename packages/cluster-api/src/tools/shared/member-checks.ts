@@ -27,7 +27,6 @@ interface AffectedMembers {
 
 /** A health check of one member, for one problem. */
 export interface MemberCheck {
-  /** Whether the member has the problem. */
   readonly has: (member: Member, view: ClusterView) => boolean;
   readonly describe: (affected: AffectedMembers, view: ClusterView) => Fault;
 }

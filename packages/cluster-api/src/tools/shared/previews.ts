@@ -21,7 +21,6 @@ export interface BatchPlan {
   readonly batch: Batch<BatchOperation | BatchPatch>;
 }
 
-/** Joins plans into one write. */
 export function joinPlans(plans: readonly BatchPlan[]): BatchPlan {
   return {
     differences: plans.flatMap(({ differences }) => differences),

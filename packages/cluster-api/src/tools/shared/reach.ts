@@ -1,8 +1,7 @@
 import type { AccessEffect, Reach, ValueList } from '@metad/metad-api/client';
 import { plural } from './text.ts';
 
-// Texts for the preview of a write. Its reach is the hosts, addresses and ranges that it affects. Its effects are the
-// values that each of them gains or loses access to.
+// Texts for the preview of a write. The effects of a write are the values that each client gains or loses access to.
 
 /** A sentence on the hosts, addresses and ranges that a write reaches. `hedge` comes before counts that are not exact. */
 export function describeReach({ hosts, addresses, ranges, exact }: Reach, hedge = 'about'): string {

@@ -6,8 +6,8 @@ import { tellProblem } from './refusals.ts';
 const SERVED = /^\/(?:health|ready|current|metrics)(?:\?|$)/;
 
 /**
- * The identity of every client on the manage port of an invited learner (an untrusted read replica that joined by an
- * invitation). The port reads no bearer token, so nobody has a reason to send one to an untrusted node.
+ * The identity of every client on the manage port of an invited learner. The port reads no bearer token, so nobody has
+ * a reason to send one to an untrusted node.
  */
 export const MONITOR: Identity = { name: null, scopes: { metrics: ['/'] } };
 

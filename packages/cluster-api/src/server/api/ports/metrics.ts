@@ -19,7 +19,6 @@ import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.
  */
 type Prefix = 'metad_http' | 'metad_cluster_http';
 
-/** The connections of a port. */
 type PortUse = { readonly budget: BudgetUse; readonly pipelined: { readonly size: number } };
 
 type Labels = { readonly port?: string };
@@ -80,7 +79,6 @@ export class RequestMetrics extends MetricRegistry {
   }
 }
 
-/** The metrics of the HTTP thread. */
 export class HttpMetrics extends RequestMetrics {
   readonly ignoredForwards = this.counter(
     'metad_forwarded_for_ignored_total',

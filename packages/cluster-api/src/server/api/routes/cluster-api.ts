@@ -110,9 +110,8 @@ export class ClusterApi {
   }
 
   /**
-   * Returns the status as JSON, for a voter that queries this node while it is an invited learner (an untrusted read
-   * replica without a cluster port). Returns an empty text if the node has stopped. This method loads little code,
-   * because voters query all their learners at once.
+   * Returns the status as JSON, for a voter that queries this node while it is an invited learner. Returns an empty
+   * text if the node has stopped. This method loads little code, because voters query all their learners at once.
    */
   async statusText(): Promise<string> {
     const [{ statusOf }, { statusAnswer, stringifyBigJson }] = await Promise.all([

@@ -17,8 +17,7 @@ import { type ReplicatedState, write } from '../../node/learners/replicated-stat
 import type { VoterLists } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
-// Lists, creates and revokes invitations in the consensus thread. An invitation is a secret string with which learners
-// join by themselves. The routes are in api/worker/invitation-routes.ts.
+// Lists, creates and revokes invitations in the consensus thread. The routes are in api/worker/invitation-routes.ts.
 
 /** What an invitation allows. `expires` is a duration or a date as the operator gave it; null means never. */
 type Terms = Pick<StoredInvitation, 'uses' | 'removeAfterMs' | 'reports' | 'tokens'> & {

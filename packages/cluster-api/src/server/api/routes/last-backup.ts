@@ -15,9 +15,8 @@ import { jsonAnswer } from './openraft-json.ts';
 import type { NodeTask } from './operator-routes.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-// The cluster's records of its off-site backups: the last one anywhere, and the last one in each place. A place is a
-// folder, or a prefix in a bucket. metadctl sends a record after it has stored a backup; the status and the metrics
-// show whether the next backup is overdue.
+// The cluster's records of its off-site backups: the last one anywhere, and the last one in each place. metadctl sends
+// a record after it has stored a backup; the status and the metrics show whether the next backup is overdue.
 
 /** A backup is overdue after this many of its periods. One late or failed run is no reason for an alert. */
 const OVERDUE_PERIODS = 2;

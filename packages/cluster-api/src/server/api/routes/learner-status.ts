@@ -8,9 +8,8 @@ const { shape } = NODE_STATUS;
 const TEXT = z.string().transform((text) => printable(text).slice(0, 200));
 
 /**
- * The fields that an invited learner (a read replica that joined by an invitation) may report about itself, with bounds
- * on its texts. The learner is not trusted, so other fields are dropped, and none of these fields is authoritative for
- * another node.
+ * The fields that an invited learner may report about itself, with bounds on its texts. The learner is not trusted, so
+ * other fields are dropped, and none of these fields is authoritative for another node.
  */
 const REPORTED = z.object({
   current_term: shape.current_term,

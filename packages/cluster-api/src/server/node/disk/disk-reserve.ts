@@ -100,7 +100,6 @@ export class DiskReserve {
     return this.check();
   }
 
-  /** Checks the disk now. */
   check(): DiskSpace {
     const { dataDir, maxBytes, store } = this.#options;
     const { totalBytes, freeBytes } = measureFileSystem(dataDir);

@@ -18,9 +18,8 @@ export interface AbsencesOptions {
 const REMOVAL_PAUSE_MS = 60_000;
 
 /**
- * Knows how long each invited learner (an untrusted read replica that joined by an invitation) has had no link with
- * this node. On the leader, it removes the learners that stay away. A new leader restarts the count from its election,
- * so nobody is removed for the time without a quorum.
+ * Knows how long each invited learner has had no link with this node. On the leader, it removes the learners that stay
+ * away. A new leader restarts the count from its election, so nobody is removed for the time without a quorum.
  */
 export class Absences {
   readonly #options: AbsencesOptions;

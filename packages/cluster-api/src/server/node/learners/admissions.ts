@@ -28,9 +28,8 @@ export interface AdmissionsOptions {
 }
 
 /**
- * Adds and removes invited learners (untrusted read replicas that join by an invitation) on the leader. Raft allows one
- * change of the membership at a time, so the changes take turns. Each change is decided on a state that has applied the
- * previous change.
+ * Adds and removes invited learners on the leader. Raft allows one change of the membership at a time, so the changes
+ * take turns. Each change is decided on a state that has applied the previous change.
  *
  * A join is one membership entry. Applying it counts a use of the invitation and stores the learner's rejoin record
  * (see kv-store). That record outlasts a leave and a removal for absence, and lets the same key return while the

@@ -6,8 +6,7 @@ import { invitationIdOf, learnerIdOf } from '../../invitations/key-pair.ts';
 import type { LearnerProof } from '../../peers/wire/call.ts';
 import { invitedNodes } from '../consensus/members.ts';
 
-// Invitations as the state stores them, and the rules that decide whether a learner may join. An invitation is a secret
-// string with which learners join by themselves, as untrusted read replicas.
+// Invitations as the state stores them, and the rules that decide whether a learner may join.
 
 /** The prefix of an invitation's setting key. The id of the invitation follows. */
 export const INVITATION_SETTING = 'invitation/';
@@ -30,7 +29,7 @@ export interface StoredInvitation {
   readonly uses: number | null;
   /** How long one of its learners may be absent before the leader removes it. */
   readonly removeAfterMs: number | null;
-  /** Whether its learners may pass on guests' reports: the SSH host keys or the password that a VM posts. */
+  /** Whether its learners may pass on guests' reports. */
   readonly reports: boolean;
   /** Whether its learners may pass on requests for identity tokens. */
   readonly tokens: boolean;

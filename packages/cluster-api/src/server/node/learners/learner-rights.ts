@@ -36,11 +36,10 @@ export interface RightsOptions {
 const MAX_READS_PER_SECOND = 10_000;
 
 /**
- * Restricts what a voter accepts from an invited learner: a read replica that joined by an invitation, and that the
- * voter does not trust. The learner may acknowledge entries and snapshots, ask for read indexes, report the hash of its
- * rows, ask for a consistency check or a repair, and leave. If its invitation allows, it may also pass on guests'
- * reports (the SSH host keys or the password that a VM posts) and requests for identity tokens. Anything else closes
- * the link, is refused, or is ignored.
+ * Restricts what a voter accepts from an invited learner, which the voter does not trust. The learner may acknowledge
+ * entries and snapshots, ask for read indexes, report the hash of its rows, ask for a consistency check or a repair,
+ * and leave. If its invitation allows, it may also pass on guests' reports and requests for identity tokens. Anything
+ * else closes the link, is refused, or is ignored.
  *
  * Voters ask a learner for its status and about its request log, but the learner can't ask them: this class has neither
  * `status` nor `answerPeerQuery`.
@@ -205,9 +204,9 @@ const NOT_DUE = {
 } as const;
 
 /**
- * Classifies a report. `due`: the host (the record of the guest) has no such report yet; only due reports may get into
- * the log. `reported`: the host already has such a report. `foreign`: the report's address lease (`tenure`, new each
- * time that a host gets the address) or instance id is not that of the host which has the address now.
+ * Classifies a report. `due`: the host has no such report yet; only due reports may get into the log. `reported`: the
+ * host already has such a report. `foreign`: the report's address lease (`tenure`, new each time that a host gets the
+ * address) or instance id is not that of the host which has the address now.
  */
 function classifyReport(
   view: StateView,

@@ -3,9 +3,7 @@ import type { StateView } from '@metad/kv-store/internal';
 import type { LogId, StoredMembership } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 
-/**
- * The state of this node, for the code that manages invited learners (untrusted read replicas) in the consensus thread.
- */
+/** The state of this node, for the code that manages invited learners in the consensus thread. */
 export interface ReplicatedState {
   read<T>(reader: (view: StateView) => T): T;
   /** The last membership that the state of `read` has applied. */

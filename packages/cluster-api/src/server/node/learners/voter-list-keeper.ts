@@ -21,9 +21,8 @@ export interface VoterListKeeperOptions {
  * Writes a new voter list when the voters, their addresses or their keys differ from the last list. It begins with the
  * cluster's first invitation.
  *
- * Invited learners (untrusted read replicas without the cluster token) recognize voters by the addresses and public
- * keys in that list. Each list is signed by a voter of the list before it, so a learner can follow the chain even after
- * all voters are replaced.
+ * Invited learners recognize voters by the addresses and public keys in that list. Each list is signed by a voter of
+ * the list before it, so a learner can follow the chain even after all voters are replaced.
  */
 export class VoterListKeeper {
   readonly #options: VoterListKeeperOptions;

@@ -35,8 +35,8 @@ export interface LearnerMembershipOptions {
 const LEAVE_TIMEOUT_MS = 5_000;
 
 /**
- * Implements how an invited learner (an untrusted read replica that joins by an invitation) joins the cluster, remains
- * a member, and leaves. The voters' side is `InvitedLearners`.
+ * Implements how an invited learner joins the cluster, remains a member, and leaves. The voters' side is
+ * `InvitedLearners`.
  */
 export class LearnerMembership {
   readonly transport: VoterLinks;

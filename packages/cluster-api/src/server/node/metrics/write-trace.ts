@@ -27,7 +27,6 @@ interface Traced {
   /** When the last stage ended, by `performance.now`. */
   at: number;
   logId: LogId | null;
-  /** The current stage. */
   stage: WriteStage;
 }
 

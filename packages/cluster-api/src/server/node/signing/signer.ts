@@ -44,8 +44,8 @@ const NO_KEY = refuse(unavailable('no node can sign an identity token now; try a
 const BUSY = refuse(unavailable('too many identity tokens are waiting to be signed; try again'));
 
 /**
- * Signs identity tokens (JWTs that identify a guest's host) with this node's key, or lets another voter do that. It
- * runs in the HTTP thread, so a flood of requests never delays a heartbeat.
+ * Signs identity tokens with this node's key, or lets another voter do that. It runs in the HTTP thread, so a flood of
+ * requests never delays a heartbeat.
  *
  * A node without a key sends a voter the client's address, the id of its address lease (new each time that a host gets
  * the address) and the JWT audience, but never the JWT claims. The node that signs reads the JWT claims from its own

@@ -49,7 +49,7 @@ export interface RepairOrder {
 /** A peer that needs a snapshot. */
 interface Task {
   readonly isToVoter: boolean;
-  /** Whether the peer is an invited learner: an untrusted read replica that joined by an invitation. */
+  /** Whether the peer is an invited learner. */
   readonly isInvited: boolean;
   readonly repair: RepairOrder | undefined;
   readonly abort: AbortController;

@@ -31,7 +31,7 @@ export interface PeerIdentity {
   /** The log id of the last membership that the node knows to be committed, or ZERO_LOG_ID. */
   readonly membership: LogId;
   readonly levels: SupportedLevels;
-  /** The public key by which invited learners (untrusted read replicas) know this node. Absent if it has none. */
+  /** The public key by which invited learners know this node. Absent if it has none. */
   readonly key?: string;
   /** Present while the node bootstraps a cluster. */
   readonly founding?: FoundingView;
@@ -39,9 +39,7 @@ export interface PeerIdentity {
   readonly remembers?: PeerDisk;
 }
 
-/**
- * The feature levels that a node supports. A feature level is a number that says which commands a release understands.
- */
+/** The feature levels that a node supports. */
 export interface SupportedLevels {
   /** The highest level that its release knows. */
   readonly known: number;

@@ -16,9 +16,8 @@ import {
   UPGRADE_STEP,
 } from '../wire/protocol.ts';
 
-// Opens the encrypted connection between an invited learner (an untrusted read replica that joins by an invitation) and
-// a voter. It is a plain HTTP Upgrade with TLS 1.3 inside, so the learner needs to know nothing about the TLS settings
-// of the cluster port.
+// Opens the encrypted connection between an invited learner and a voter. It is a plain HTTP Upgrade with TLS 1.3
+// inside, so the learner needs to know nothing about the TLS settings of the cluster port.
 //
 // The pre-shared key is public, and only spares the voter a certificate. The secrecy comes from the ephemeral key
 // exchange, which OpenSSL always combines with such a key. Neither end is authenticated yet: learner-handshake.ts does

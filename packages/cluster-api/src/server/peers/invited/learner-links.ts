@@ -66,9 +66,8 @@ const MAX_LINE_BYTES = 4096;
 const COPY_CHECK_TIMEOUT_MS = 1_500;
 
 /**
- * A voter's end of the links with invited learners (untrusted read replicas that join by an invitation). It accepts
- * their connections, runs the handshake (learner-handshake.ts), and keeps one link for each learner. A voter never
- * dials an invited learner.
+ * A voter's end of the links with invited learners. It accepts their connections, runs the handshake
+ * (learner-handshake.ts), and keeps one link for each learner. A voter never dials an invited learner.
  */
 export class LearnerLinks implements LearnerAcceptor {
   readonly refused = new RefusedLearners();

@@ -9,8 +9,8 @@ const REMEMBER_MS = 6_000;
 const MAX_REFUSED = 32;
 
 /**
- * The invited learners (untrusted read replicas) that this voter has recently refused, for its status and the health
- * check. They have no link, so nobody can ask them why they serve nothing.
+ * The invited learners that this voter has recently refused, for its status and the health check. They have no link, so
+ * nobody can ask them why they serve nothing.
  */
 export class RefusedLearners {
   /**

@@ -13,8 +13,8 @@ import {
   type VoterDecision,
 } from './learner-handshake.ts';
 
-// The learner's side of the handshake in learner-handshake.ts. An invited learner (an untrusted read replica that joins
-// by an invitation) trusts only the keys in its voter list: the signed addresses and public keys of the voters.
+// The learner's side of the handshake in learner-handshake.ts. An invited learner trusts only the keys in its voter
+// list: the signed addresses and public keys of the voters.
 
 /** Enough for all voter lists that a voter keeps. */
 const MAX_LINE_BYTES = 1024 * 1024;

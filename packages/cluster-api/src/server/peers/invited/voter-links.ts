@@ -33,9 +33,8 @@ const ignore = (): void => undefined;
 const LIMITS = DEFAULT_PEER_LIMITS;
 
 /**
- * The transport of an invited learner (an untrusted read replica that joins by an invitation). It dials each voter in
- * its voter list (the signed addresses and public keys of the voters), and no other member. It accepts no connection,
- * because an invited learner has no cluster port.
+ * The transport of an invited learner. It dials each voter in its voter list (the signed addresses and public keys of
+ * the voters), and no other member. It accepts no connection, because an invited learner has no cluster port.
  */
 export class VoterLinks extends LinkRouting implements TcpTransport {
   readonly #options: VoterLinksOptions;

@@ -41,8 +41,8 @@ export interface Ticket extends Tag {
 }
 
 /**
- * The join request of an invited learner (an untrusted read replica): the keys that it has proved to a voter, and its
- * unverified name and feature level.
+ * The join request of an invited learner: the keys that it has proved to a voter, and its unverified name and feature
+ * level.
  */
 export interface LearnerProof {
   /** The learner's public key. */
@@ -66,7 +66,6 @@ export type MemberChange = { readonly basedOn?: ChangeBasis } & (
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
-  /** New addresses of members. */
   | { readonly type: 'moveMembers'; readonly addresses: ReadonlyMap<NodeId, string> }
   /** If `to` is null, the leader chooses the target. */
   | { readonly type: 'transferLeader'; readonly to: NodeId | null }

@@ -50,12 +50,10 @@ export type PeerFrame =
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
   /** Nobody waits for this membership change any more. The leader ends it, unless it has begun. */
   | { readonly type: 'cancel'; readonly id: number }
-  /**
-   * A node asks a voter to sign an identity token (a JWT for a guest). These ids are independent of those of `call`.
-   */
+  /** A node asks a voter to sign an identity token. These ids are independent of those of `call`. */
   | { readonly type: 'tokenCall'; readonly id: number; readonly request: SigningRequest }
   | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
-  /** A voter asks an invited learner (an untrusted read replica) for its status. The response is JSON. */
+  /** A voter asks an invited learner for its status. The response is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
   /** A peer query: a node asks a member about its request log, gateways or manage address. Both texts are JSON. */

@@ -11,8 +11,7 @@ export interface ProtocolRange {
 
 /**
  * The newest version of the peer protocol. Raise it with every change to the encoding of frames. The exception is an
- * addition that is never sent to older releases, because it depends on a feature level: the number that says which
- * commands a release understands.
+ * addition that is never sent to older releases, because it depends on a feature level.
  */
 export const PEER_PROTOCOL_VERSION = 5;
 

@@ -150,7 +150,7 @@ function ContactNotice({ contact }: { readonly contact: Contact }) {
   );
 }
 
-/** The confirmation of the last write, with its warnings and a link to its rollout: which hosts have received it. */
+/** The confirmation of the last write, with its warnings and a link to its rollout. */
 function Toasts() {
   const [toast, dismiss] = useToast();
   const { scopes } = useSession();

@@ -3,8 +3,8 @@ import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 import { printable } from '../../shared/text.ts';
 import { findLengthError, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 
-// A mapping says which data a client sees at each key of its `/self`. It is edited as lines of KEY=PATH. Only the lines
-// that differ are applied, so that other keys keep a colleague's changes.
+// A mapping is edited as lines of KEY=PATH. Only the lines that differ are applied, so that other keys keep a
+// colleague's changes.
 
 export const MAPPING_HINT =
   'One KEY=PATH on each line. KEY=/A,/B merges several paths, and later paths override earlier ones.';

@@ -111,10 +111,7 @@ function Overview({
   );
 }
 
-/**
- * The table of members. Of many invited learners (read replicas that joined by an invitation), it first shows only
- * those that need attention.
- */
+/** The table of members. Of many invited learners, it first shows only those that need attention. */
 function Members({ view }: { readonly view: ClusterView }) {
   const [showsAll, setShowsAll] = useState(false);
   const chosen = chooseRows(view, (learner) => isUnwell(learner, view));

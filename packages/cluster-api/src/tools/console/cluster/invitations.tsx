@@ -16,9 +16,9 @@ const DEFAULT_FORM = { uses: '1', expires: '1h', removeAfter: '1d', reports: fal
 const REFRESH_MS = 5000;
 
 /**
- * The card that lists, creates and revokes the invitations of learners, like `metadctl member invite` and
- * `metadctl invitation`. An invitation is a secret with which a read replica joins the cluster by itself. The card
- * needs the scope `admin`. `isHidden` hides only the list: an open dialog stays, as it may show a new secret.
+ * The card that lists, creates and revokes the invitations of learners, like `metadctl member invite` and `metadctl
+ * invitation`. The card needs the scope `admin`. `isHidden` hides only the list: an open dialog stays, as it may show a
+ * new secret.
  */
 export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
   const { client } = useSession();

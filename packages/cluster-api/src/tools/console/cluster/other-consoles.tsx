@@ -7,8 +7,8 @@ const LOOPBACK = /^\w+:\/\/(?:127\.|localhost:|\[::1\])/;
 
 /**
  * Links to the same page in the consoles of the other members, for when this node fails. The component stays mounted
- * while hidden, because it must learn their addresses while this node still responds. It leaves out invited learners
- * (replicas that joined by an invitation): they are not trusted with the user's token.
+ * while hidden, because it must learn their addresses while this node still responds. It leaves out invited learners:
+ * they are not trusted with the user's token.
  */
 export function OtherConsoles({ isShown }: { readonly isShown: boolean }) {
   const { value: view } = useClusterView(REFRESH_MS);

@@ -10,7 +10,6 @@ const RADIUS = 23;
 /** The drawing prefers learners that have a problem. The table of members can list all learners. */
 const MAX_LEARNERS = 6;
 
-/** A member with its position in the drawing. */
 interface PositionedMember {
   readonly member: Member;
   readonly x: number;
@@ -19,10 +18,7 @@ interface PositionedMember {
   readonly isLabelAbove: boolean;
 }
 
-/**
- * Returns the colour for a member's health. An invited learner (a replica that joined by an invitation) is never `bad`,
- * as the cluster does not depend on it.
- */
+/** Returns the colour for a member's health. An invited learner is never `bad`, as the cluster does not depend on it. */
 export function toneOf(member: Member, view: ClusterView): Tone {
   if (isInvited(member)) return isUnwell(member, view) ? 'warn' : 'plain';
   const { status, role, lag } = member;

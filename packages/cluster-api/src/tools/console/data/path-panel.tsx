@@ -24,10 +24,7 @@ import { type Draft, draftOf, Editor } from './editor.tsx';
 import { withUncovered } from './uncovered-values.tsx';
 
 const TABS = ['Content', 'Readers', 'History'] as const;
-/**
- * After a save, the rollout (which hosts have received the change) lists at most this many hosts that do not have the
- * change.
- */
+/** After a save, the rollout lists at most this many hosts that do not have the change. */
 const MAX_PENDING_HOSTS = 5;
 
 /**

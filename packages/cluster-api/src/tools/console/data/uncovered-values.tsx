@@ -9,8 +9,7 @@ import { useSession } from '../state/session.ts';
 import { ONCE, type Read, useRead } from '../state/use-read.ts';
 import type { Content } from './content.ts';
 
-// A path's own value is hidden while there are values below it. Deleting the last of them uncovers it, so that clients
-// can read it again. The editor and the delete dialog therefore delete such values too (see shared/hidden-values.ts).
+// The editor and the delete dialog also delete the hidden values that they would uncover (see shared/hidden-values.ts).
 
 /** Finds the hidden values that these changes would show again. The write must wait for the result. */
 export function useUncovered(

@@ -22,10 +22,9 @@ const MORE_NETWORKS = 200;
 const HEADS = ['Network', 'Hosts', 'Served', 'Refused', 'Silent', 'Failed', 'Refused because'];
 
 /**
- * The page Guests, which shows whether the guests (the running VMs) get their metadata. It counts their records, the
- * hosts, as served, refused, silent (no recent request) or failed, in all and by network. The list of networks comes
- * from an index, so it appears at once. The states follow, because the node must query the request logs of all members
- * for them.
+ * The page Guests, which shows whether the guests get their metadata. It counts the hosts as served, refused, silent
+ * (no recent request) or failed, in all and by network. The list of networks comes from an index, so it appears at
+ * once. The states follow, because the node must query the request logs of all members for them.
  */
 export function GuestsPage() {
   const { client, scopes, contact } = useSession();

@@ -41,8 +41,8 @@ const UNAPPLIED = {
 } as const;
 
 /**
- * Shows live the rollout of a version: which hosts have been sent its changes, or say that they have applied them. It
- * is like `metadctl rollout`. It lists up to `limit` hosts that hold the rollout back.
+ * Shows live the rollout of a version, like `metadctl rollout`. It lists up to `limit` hosts that hold the rollout
+ * back.
  */
 export function Rollout({ version, limit }: { readonly version: number; readonly limit: number }) {
   const { client } = useSession();
@@ -56,9 +56,8 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
       const ask = (applied: boolean) =>
         client.audience.rollout(version, { ...options, limit, activeSeconds, applied });
       if (choice !== null) return await ask(choice);
-      // By default, count the guests' claims: their statements that they have applied a version, or failed to. Counting
-      // deliveries would show a failed host as green, because it was sent the version too. If there are no claims, as
-      // when no guest runs the agent, count deliveries instead.
+      // By default, count the guests' claims. Counting deliveries would show a failed host as green, because it was
+      // sent the version too. If there are no claims, as when no guest runs the agent, count deliveries instead.
       const byClaims = await ask(true);
       const { counts, hosts } = byClaims;
       return counts.applied || counts.failed || hosts.some(({ claim }) => claim)

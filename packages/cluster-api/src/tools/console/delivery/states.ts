@@ -1,8 +1,7 @@
 import type { HostStanding, RefusalCause, StateFilter } from '@metad/metad-api/client';
 import type { Tone } from '../parts/layout.tsx';
 
-// The console's words for the state of a host (the record of a VM), which follows from the requests of its guest (the
-// running VM).
+// The console's words for the state of a host, which follows from the requests of its guest.
 
 /** The colour of each state, and a text that follows a number of hosts. */
 export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonly meaning: string }>> = {

@@ -13,9 +13,9 @@ const REFRESH_MS = 60_000;
 
 /**
  * Returns whether to offer Undo for a version. Besides the scopes, this depends on the hosts that the version changed:
- * only `admin` may undo a change of a host with an identity, which is a host that can get identity tokens (JWTs). The
- * history does not say which hosts have an identity now, so this hook looks them up. It also looks up new profiles;
- * see `removesProfileFiles`. If a lookup fails, Undo is offered, and the node decides.
+ * only `admin` may undo a change of a host with an identity. The history does not say which hosts have an identity now,
+ * so this hook looks them up. It also looks up new profiles; see `removesProfileFiles`. If a lookup fails, Undo is
+ * offered, and the node decides.
  */
 export function useMayUndo(entry: HistoryEntry): boolean {
   const { client, scopes } = useSession();

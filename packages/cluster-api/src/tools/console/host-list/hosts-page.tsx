@@ -19,10 +19,7 @@ import { LikelyCauses } from './likely-causes.tsx';
 /** The longest search text that a node accepts. */
 const MAX_QUERY_CHARACTERS = 1024;
 
-/**
- * The page Hosts: the list of all hosts (the records of VMs) with their states, such as served or refused. `cursors`
- * has the cursor of each page after the first. They are in the link, so that Back returns to the same page.
- */
+/** The page Hosts. `cursors` are in the link, so that Back returns to the same page. */
 export function HostsPage({
   filter,
   cursors,

@@ -39,8 +39,8 @@ type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<
 type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', string>>;
 
 /**
- * The page that adds a host (the record of a VM), like `metadctl host add`. Its parameters come from the link, and
- * prefill their fields. `uuid` is the UUID of the VM, and prefills the instance id.
+ * The page that adds a host, like `metadctl host add`. Its parameters come from the link, and prefill their fields.
+ * `uuid` is the UUID of the VM, and prefills the instance id.
  */
 export function AddHostPage(given: AddHostParameters) {
   const { scopes } = useSession();

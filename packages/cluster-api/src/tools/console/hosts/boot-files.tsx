@@ -24,7 +24,7 @@ interface FileSource {
   readonly address?: string | undefined;
 }
 
-/** The card that shows the boot files of a host or a profile (cloud-init's `user-data` and the like), one at a time. */
+/** The card that shows the boot files of a host or a profile, one at a time. */
 export function BootFiles({
   mayChange,
   onEdit,

@@ -5,8 +5,8 @@ import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rule
 import type { Grant } from '../../shared/grant.ts';
 
 /**
- * Copies the grant (the mapping and the access rules) of the host `original` for the new host `name`. A host's data lie
- * at `/nodes/HOST`, so each path in `/nodes/ORIGINAL` becomes the same path in `/nodes/NAME`.
+ * Copies the grant of the host `original` for the new host `name`. A host's data lie at `/nodes/HOST`, so each path in
+ * `/nodes/ORIGINAL` becomes the same path in `/nodes/NAME`.
  *
  * A rule that forbids a part of the original's data is also kept unchanged, if a wider rule would otherwise let the new
  * host read that part. With `allow /nodes`, `forbid /nodes/ORIGINAL/secret` is both copied and kept.

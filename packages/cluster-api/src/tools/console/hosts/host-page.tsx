@@ -35,8 +35,8 @@ const PARENT = ['Hosts', LINKS.hosts()] as const;
 const HISTORY_VERSIONS = 5;
 
 /**
- * The page of one host (the record of a VM): what it sees, its boot files, mapping, rules, requests and history, with
- * their editors. `path` is the path that `ExplainCard` explains.
+ * The page of one host: what it sees, its boot files, mapping, rules, requests and history, with their editors. `path`
+ * is the path that `ExplainCard` explains.
  */
 export function HostPage({ name, path }: { readonly name: string; readonly path: string }) {
   const { client, scopes } = useSession();

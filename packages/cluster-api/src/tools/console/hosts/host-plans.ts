@@ -29,9 +29,9 @@ import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
 import type { Plan, PlanContext } from '../changes/review.tsx';
 import { copyGrant } from './copy-grant.ts';
 
-// Turns the host forms into batches for `Review`. A host is the record of a VM, and each of its addresses has a grant:
-// a mapping with its access rules. This file reads the present state and applies the user's changes to it. The batch
-// itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as metadctl.
+// Turns the host forms into batches for `Review`. This file reads the present state and applies the user's changes to
+// it. The batch itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as
+// metadctl.
 //
 // Two states of a host matter. `whenOpened` is the host as the form first showed it, and serves only to find conflicts.
 // `before` is the host as it is read for the plan, which may include a colleague's later changes.

@@ -81,10 +81,7 @@ export async function planNetwork(
   };
 }
 
-/**
- * The form for the settings of a new or an existing network. A network is a named address space: `10.0.0.5@red` and
- * `10.0.0.5@blue` are two clients.
- */
+/** The form for the settings of a new or an existing network. */
 export function NetworkEditor({
   draft,
   onChange,

@@ -47,10 +47,7 @@ export async function planRangeChange(
   return { ...plan, conflicts, warnings: await newNetworkWarnings([range], context) };
 }
 
-/**
- * The form that adds a range, or edits its mapping. A range is a prefix whose addresses without a host share one
- * mapping and its rules.
- */
+/** The form that adds a range, or edits its mapping. */
 export function RangeEditor({
   draft,
   onChange,

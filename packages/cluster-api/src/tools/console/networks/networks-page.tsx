@@ -34,8 +34,8 @@ const COLUMNS = NETWORK_SETTINGS.filter(([name]) => !ENROLLMENT.includes(name)).
 const HEADS = ['Network', 'Hosts', 'Ranges', ...COLUMNS.map(([, setting]) => setting.heading)];
 
 /**
- * The page Networks: each network (a named address space) with its counts and settings, and below them the ranges. If
- * the search singles out one network, only its ranges are listed.
+ * The page Networks: each network with its counts and settings, and below them the ranges. If the search singles out
+ * one network, only its ranges are listed.
  */
 export function NetworksPage() {
   const { client, scopes } = useSession();

@@ -25,10 +25,7 @@ export function maySeeHosts(scopes: CredentialScopes): boolean {
   return hasScope(scopes, 'rules') || mayAccess(scopes, 'read', ROOT);
 }
 
-/**
- * A host with an identity can get identity tokens: JWTs that name it. Changing such a host needs `admin`, because
- * whoever gives it an address can fetch those JWTs.
- */
+/** Changing a host with an identity needs `admin`, because whoever gives it an address can fetch its identity tokens. */
 export function mayChangeHost(scopes: CredentialScopes, { identity }: ManagedHost): boolean {
   return identity === undefined ? hasScope(scopes, 'rules') : scopes.admin === true;
 }

@@ -11,7 +11,7 @@ export const AUTHORITY_DAYS = 3650;
 const CLIENT_DAYS = 365;
 const MAX_DAYS = 36_500;
 
-/** `cert`: creates certificates. The code of a subcommand is loaded when it runs. */
+/** The code of a subcommand is loaded when it runs. */
 export function certCommand({ print }: ProgramOptions): Command {
   const cert = new Command('cert')
     .description('Create certificates for TLS.')

@@ -11,7 +11,6 @@ import {
 } from '../framework/manage-command.ts';
 import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
-/** `context`: named clusters, so that an operator need not repeat the options for a connection. */
 export function contextCommand({ print }: ProgramOptions): Command {
   const context = new Command('context').description(
     'Manage contexts (saved cluster connections), and choose the one to use.',

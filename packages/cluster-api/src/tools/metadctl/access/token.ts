@@ -10,7 +10,6 @@ interface CreateFlags {
   readonly certificate?: true;
 }
 
-/** `token`: the credentials of programs and people for the manage and the cluster port. */
 export function tokenCommand(): Command {
   const create = manageCommand(
     'create',

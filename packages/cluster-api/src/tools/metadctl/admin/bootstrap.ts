@@ -10,10 +10,6 @@ import { waitUntil } from '../framework/progress.ts';
 /** How long the members may take to agree on the new cluster. */
 const FOUNDING_PATIENCE_MS = 10_000;
 
-/**
- * `member bootstrap`: allows a node with an empty data directory to bootstrap a cluster with the members of its
- * `initial_cluster`.
- */
 export function bootstrapCommand(): Command {
   return manageCommand('bootstrap', 'Bootstrap a new cluster from nodes with empty data directories.')
     .option(

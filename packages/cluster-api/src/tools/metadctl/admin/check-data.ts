@@ -32,7 +32,6 @@ interface CheckFlags {
   readonly dry_run?: true;
 }
 
-/** `check data`: runs a consistency check on all nodes now. With `--trust`, it resolves a dispute. */
 export function checkDataCommand(): Command {
   return manageCommand('data', 'Run a consistency check now, to verify that all nodes have the same data.')
     .option(

@@ -10,11 +10,8 @@ import { type ManageSession, manageCommand, withClient } from '../framework/mana
 import { waitUntil } from '../framework/progress.ts';
 import { readCluster } from './read-cluster.ts';
 
-// Terms of this file:
-// - A hidden value is a value whose path also has values below it, such as /a while /a/b exists. Reads don't show it.
-// - An invited learner is an untrusted read replica that joined by an invitation.
-// - In a node's status, `erased_version` is the last erase that the node has applied, and `cleared_version` is the last
-//   erase whose values have also left its files.
+// In a node's status, `erased_version` is the last erase that the node has applied, and `cleared_version` is the last
+// erase whose values have also left its files.
 
 interface EraseFlags {
   readonly host?: string;
@@ -24,7 +21,6 @@ interface EraseFlags {
   readonly timeout: number;
 }
 
-/** `erase`: removes old values for good, and waits until they have left the files of all nodes. */
 export function eraseCommand(): Command {
   return manageCommand(
     'erase',

@@ -10,10 +10,7 @@ import { checkCaCommand } from './check-ca.ts';
 import { checkDataCommand } from './check-data.ts';
 import { readEndpoints } from './read-cluster.ts';
 
-/**
- * `check health`: tests the cluster, and suggests a remedy for each failed test. The tests are in shared/health.ts, so
- * that the console comes to the same results. This file only prints them.
- */
+/** The tests are in shared/health.ts, so that the console comes to the same results. */
 export function checkCommand(): Command {
   const health = manageCommand(
     'health',

@@ -11,16 +11,12 @@ interface InviteFlags {
   readonly uses: string;
   readonly expires: string;
   readonly remove_after: string;
-  /** Whether its learners may pass on reports: the SSH host keys and passwords that guests post. */
+  /** Whether its learners may pass on reports. */
   readonly reports?: true;
   /** Whether its learners may pass on requests for identity tokens. */
   readonly tokens?: true;
 }
 
-/**
- * `invitation`: an invitation is a secret with which a node joins by itself as an invited learner: an untrusted read
- * replica that can never vote.
- */
 export function invitationCommand(): Command {
   return new Command('invitation')
     .description('List and revoke the invitations with which learners join the cluster.')
@@ -29,7 +25,6 @@ export function invitationCommand(): Command {
     .addHelpText('after', '\nTo create an invitation, use metadctl member invite.');
 }
 
-/** `member invite`: creates an invitation. */
 export function inviteCommand(): Command {
   return manageCommand(
     'invite',

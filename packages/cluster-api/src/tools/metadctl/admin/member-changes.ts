@@ -40,9 +40,6 @@ export interface NewMember {
 /**
  * Carries out the `member` commands, in steps that each keep the quorum. Each method first checks how far an earlier
  * attempt has come, so a command can be repeated after an interruption.
- *
- * An invited learner is an untrusted read replica that joined by an invitation. It can be removed, but never gets a
- * vote. In a `ClusterView`, `asked` is the status of the node that metadctl queries.
  */
 export class MemberChanges {
   readonly #session: ManageSession;

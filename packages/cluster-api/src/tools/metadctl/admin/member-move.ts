@@ -14,7 +14,6 @@ const PATIENCE_MS = 30_000;
 
 type Addresses = ReadonlyMap<number, string>;
 
-/** `member move`: tells nodes that members have new addresses. This works without a leader. */
 export function moveCommand(): Command {
   return manageCommand('move', 'Update the cluster membership after the addresses of nodes have changed.')
     .argument(

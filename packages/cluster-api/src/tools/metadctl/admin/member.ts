@@ -15,7 +15,6 @@ interface NewMemberFlags {
   readonly learner?: boolean;
 }
 
-/** `member`: adds, removes and replaces nodes. */
 export function memberCommand(): Command {
   const run = async (command: Command, act: (changes: MemberChanges) => Promise<void>): Promise<void> => {
     try {

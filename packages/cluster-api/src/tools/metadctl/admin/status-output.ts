@@ -27,10 +27,7 @@ import { formatDocument, formatTable, type OutputForm } from '../framework/outpu
 
 interface StatusOptions {
   readonly output: OutputForm;
-  /**
-   * Whether the table has a row for each invited learner (a read replica that joined by an invitation), however many
-   * there are.
-   */
+  /** Whether the table has a row for each invited learner, however many there are. */
   readonly showsAll: boolean;
   /** Whether the queried node belongs to a working cluster. Only then is the fault tolerance shown. */
   readonly isWorking: boolean;
@@ -53,8 +50,7 @@ const HEADINGS = [
 /** Formats the output of `metadctl status`. */
 export function formatStatus(view: ClusterView, layout: StatusOptions): string {
   const { asked, leader, members, invited, voters, isChanging, faultTolerance } = view;
-  // An erase (`metadctl erase`) removes old values from all disks. A node has finished it once its `cleared_version`
-  // has reached the version of that erase.
+  // A node has finished an erase once its `cleared_version` has reached the version of that erase.
   const lastEraseVersion = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));
   const all = [...members, ...invited];
   const document = {

@@ -21,7 +21,6 @@ const REMEDY_AFTER_MS = 10_000;
 const STANDBY_PATIENCE_MS = 10_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
 
-/** `status`: the members and their state, as the queried node sees them. */
 export function statusCommand(): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
     .option(

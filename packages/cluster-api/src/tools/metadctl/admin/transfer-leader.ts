@@ -14,7 +14,6 @@ import { retryOutdated } from './retry-outdated.ts';
 /** Longer than an election. */
 const PATIENCE_MS = 30_000;
 
-/** `transfer-leader`: hands over the lead, for example before the leader's machine is restarted. */
 export function transferLeaderCommand(): Command {
   return manageCommand('transfer-leader', 'Transfer the Raft leadership to another voting node.')
     .argument(

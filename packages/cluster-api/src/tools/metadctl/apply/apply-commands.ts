@@ -34,7 +34,6 @@ export function planCommand(name: string, description: string): Command {
     .option(...EXPOSE);
 }
 
-/** `export`: writes the cluster's content as files. */
 export function exportCommand(): Command {
   return manageCommand(
     'export',
@@ -54,7 +53,6 @@ export function exportCommand(): Command {
     });
 }
 
-/** `apply`: makes the cluster match files. */
 export function applyCommand(): Command {
   return planCommand(
     'apply',

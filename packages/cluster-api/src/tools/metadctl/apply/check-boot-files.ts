@@ -11,8 +11,8 @@ export interface BootFileFindings {
 }
 
 /**
- * Checks the boot files (a host's files for cloud-init) that a plan writes. A node runs the same checks, but it does
- * not know the names of the user's files, and it lists only a few warnings.
+ * Checks the boot files that a plan writes. A node runs the same checks, but it does not know the names of the user's
+ * files, and it lists only a few warnings.
  */
 export function checkBootFiles(
   { hosts, profiles, locations }: DesiredState,

@@ -90,7 +90,7 @@ function hostFields(host: ManagedHost) {
   return { ...addressMembers(allAddressesOf(host)), ...grantFields(host), ...settingsOfHost(host) };
 }
 
-/** Returns a grant (a mapping with its access rules) as the files spell it. */
+/** Returns a grant as the files spell it. */
 function grantFields({ mapping, rules }: GrantDocument): object {
   return {
     mapping,

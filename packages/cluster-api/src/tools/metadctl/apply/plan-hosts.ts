@@ -37,9 +37,8 @@ import { addressesToReach } from '../hosts/unreached-networks.ts';
 import type { ActualState } from './actual-state.ts';
 import { PHASE, type Step, unchanged, VERSION_PLACEHOLDER } from './steps.ts';
 
-// A host is the record of a virtual or physical machine. Each of its addresses has a grant: a mapping with its access
-// rules. An address with its grant is an `AddressGrant`. A host "releases" an address when it gives it up.
-// "The files" are the input of `metadctl apply`. A "table" is an input in CSV.
+// An address with its grant is an `AddressGrant`. A host "releases" an address when it gives it up. "The files" are the
+// input of `metadctl apply`. A "table" is an input in CSV.
 
 export interface HostOptions {
   /** The networks whose hosts and addresses are removed if the files omit them. */
@@ -434,7 +433,6 @@ function forbidsAnything({ rules }: Grant): boolean {
   return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === FORBID));
 }
 
-/** Returns a function that tests whether an address is in one of the ranges. */
 function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean {
   const withoutNetwork = (name: string) => name.replace(/@.*/, '');
   const byNetwork = new Map<string, PrefixSet>();

@@ -250,7 +250,7 @@ function mergeSteps(recordSteps: readonly Step[], data: Map<string, Step[]>): St
   return [...[...data.values()].flat(), ...steps];
 }
 
-/** Plans the grant (the mapping with its access rules) of each range, which is an address prefix. */
+/** Plans the grant of each range, which is an address prefix. */
 function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlySet<string>): Step[] {
   const { ranges } = desired;
   const names = new Set([

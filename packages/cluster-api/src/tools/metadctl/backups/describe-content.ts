@@ -15,7 +15,6 @@ export interface BackupDescription {
   readonly fields: Content & Readonly<Record<string, unknown>>;
 }
 
-/** Describes the content of a verified backup. */
 export function describeContent(file: string, manifest: SnapshotManifest): BackupDescription {
   const { version, featureLevel, digest, cluster, meta, checksum } = manifest;
   const content = readContent(file);

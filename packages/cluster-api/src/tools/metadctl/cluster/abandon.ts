@@ -5,7 +5,6 @@ import type { KnownCluster } from './known-cluster.ts';
 import { planAbandon } from './plans/restore-plan.ts';
 import { Machines } from './survey.ts';
 
-/** `cluster restore --abandon`. */
 export async function abandonRestore(cluster: KnownCluster): Promise<void> {
   const { record } = cluster;
   const machines = await Machines.survey([], cluster);

@@ -25,7 +25,6 @@ export interface LearnerFlags {
   readonly for?: readonly string[];
 }
 
-/** `cluster add-learner`. */
 export async function addLearner(address: string, flags: LearnerFlags, cluster: KnownCluster): Promise<void> {
   const { machines } = await surveyWithQuorum(() => [address], cluster);
   const hypervisors: Machine[] = [];

@@ -21,7 +21,6 @@ export interface UpgradeFlags {
   readonly renew?: true;
 }
 
-/** `cluster upgrade`. */
 export async function upgrade(
   addresses: readonly string[],
   flags: UpgradeFlags,

@@ -1,7 +1,6 @@
 import { Argument, Command } from 'commander';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 
-/** `completion`: prints the script for tab completion in bash, zsh or fish. */
 export function completionCommand({ print }: ProgramOptions): Command {
   return new Command('completion')
     .description('Print a shell script for tab completion of commands, options, paths and hosts.')

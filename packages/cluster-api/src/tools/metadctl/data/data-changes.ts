@@ -19,9 +19,8 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { type Content, valueAbove } from './selection.ts';
 
-// Plans the writes of `put`, `delete` and `edit`. A path can have both a value and values below it. Reads then show
-// only the branch: the value is hidden, and reappears when the branch becomes empty. `planChanges` deletes such values,
-// so that a write neither hides a value nor uncovers an old one.
+// Plans the writes of `put`, `delete` and `edit`. shared/hidden-values.ts explains the hidden values that they also
+// delete.
 
 /** Maximum number of operations in a batch. */
 const MAX_OPERATIONS = 1000;

@@ -4,7 +4,6 @@ import { editCommand } from './edit.ts';
 import { lockCommand } from './lock.ts';
 import { watchCommand } from './watch.ts';
 
-/** The commands that read and change data. */
 export const DATA_COMMANDS = {
   get: getCommand,
   put: putCommand,

@@ -8,7 +8,6 @@ import { manageCommand } from '../framework/manage-command.ts';
 import { formatContent, formatTable, forStream, leavesOf } from '../framework/output.ts';
 import { addressToAsk } from '../hosts/explain.ts';
 
-/** `get`: shows a value or a branch, as it is stored or as a host sees it. */
 export function getCommand(): Command {
   return manageCommand('get', 'Show a value, or everything below a path.')
     .argument('[path]', 'Path in the metadata, such as /nodes/web-1', '/')
@@ -34,7 +33,6 @@ function contentTable(content: MetadataValue): string {
   return formatTable(leavesOf(content).map((row) => row.map(printable)));
 }
 
-/** `list`: shows the names below a path, without their content. */
 export function listCommand(): Command {
   return manageCommand(
     'list',

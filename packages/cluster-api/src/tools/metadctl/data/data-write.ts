@@ -28,7 +28,6 @@ last line break. --raw stores any text file whole.
 * matches any characters within one path segment. This example changes all matching paths in one write:
   metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
 
-/** `put`: stores one value, or a document. */
 export function putCommand(): Command {
   const put = dataWriteCommand('put', 'Store a value, or the contents of a file, at a path.')
     .argument('[value]', 'Value to store. Omit the value if you pass --file')
@@ -85,7 +84,6 @@ function documentOf(value: string | undefined, flags: PutFlags): Parsed {
   throw usageError('pass either a value or -f FILE');
 }
 
-/** `delete`: removes everything at and below a path. */
 export function deleteCommand(): Command {
   return dataWriteCommand('delete', 'Remove a value, or everything below a path.').sessionAction(
     async (session, path: string, flags: DataFlags) => {

@@ -23,7 +23,6 @@ type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & FormatFlags 
 
 type Comparison = Omit<Diff, 'from' | 'to' | 'cursor'>;
 
-/** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
 export function diffCommand(): Command {
   const diff = manageCommand(
     'diff',

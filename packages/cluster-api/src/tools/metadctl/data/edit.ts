@@ -15,7 +15,6 @@ import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
 import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { planChanges } from './data-changes.ts';
 
-/** `edit`: changes a value or a branch in the user's editor. */
 export function editCommand(): Command {
   return writeCommand('edit', 'Change a value, or everything below a path, in $EDITOR.')
     .argument('<path>', 'Path in the metadata, such as /nodes/web-1', parseWrittenPath)

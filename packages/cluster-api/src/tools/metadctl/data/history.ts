@@ -17,7 +17,6 @@ import { joinWarnings, undoAdvice } from '../framework/write.ts';
 const MAX_SHOWN = 6;
 const MAX_SHOWN_IN_DRY_RUN = 10_000;
 
-/** `history`: who changed what, and when. */
 export function historyCommand(): Command {
   return manageCommand('history', 'Show who changed what and when, newest first.')
     .argument('[path]', 'Show only changes at and below this path', '/')
@@ -83,7 +82,6 @@ interface UndoFlags {
   readonly expose?: true;
 }
 
-/** `undo`: restores what a version removed or replaced. */
 export function undoCommand(): Command {
   return manageCommand('undo', 'Revert a write, restoring everything that it removed or replaced.')
     .argument(

@@ -34,7 +34,6 @@ interface LockFlags {
   readonly holder?: string;
 }
 
-/** `lock`: runs a program while it holds a lease. */
 export function lockCommand(): Command {
   return manageCommand(
     'lock',

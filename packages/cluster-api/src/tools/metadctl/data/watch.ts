@@ -21,7 +21,6 @@ children. Any that still run are killed after 5 seconds, or at a second signal.
 
 Example: metadctl watch /roles/web -- ./reload.sh --quiet`;
 
-/** `watch`: shows changes, or runs a program for each. */
 export function watchCommand(): Command {
   return manageCommand('watch', 'Watch a path, and print each change or run a command after each change.')
     .argument('<path>', 'Path in the metadata, such as /nodes/web-1', (path) => canonicalPath(path))

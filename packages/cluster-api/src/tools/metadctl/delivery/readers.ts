@@ -7,10 +7,7 @@ import { manageCommand } from '../framework/manage-command.ts';
 
 const MAX_PAGE_READERS = 1000;
 
-/**
- * `readers`: lists the hosts, addresses and ranges whose mappings and rules let them see a path of the data.
- * `client.audience` is the API's name for such queries, and has nothing to do with JWTs.
- */
+/** `client.audience` is the API's name for such queries, and has nothing to do with JWTs. */
 export function readersCommand(): Command {
   return manageCommand(
     'readers',

@@ -16,10 +16,7 @@ interface RequestFlags {
 
 const LIMITS = { standard: 50, max: 500 };
 
-/**
- * `requests`: shows the request log, in which each node keeps the latest requests of guests to its metadata port.
- * `client.audience` is the part of the API that queries this log, and has nothing to do with JWTs.
- */
+/** `client.audience` is the part of the API that queries the request log, and has nothing to do with JWTs. */
 export function requestsCommand(): Command {
   return manageCommand(
     'requests',
@@ -140,7 +137,6 @@ function formatPlace({ gateway, vm }: GuestRequest): string {
   return gateway === undefined ? '-' : `${vm ?? '?'} on ${gateway}`;
 }
 
-/** Formats a claim: a guest's statement that it has applied a version of its data, or has failed to. */
 function formatClaim(claim: Claim): string {
   return 'applied' in claim ? `applied ${claim.applied}` : `failed ${claim.failed} at ${claim.step}`;
 }

@@ -1,10 +1,7 @@
 import { plural } from '../../shared/text.ts';
 import { countHosts, type GateFlags, type GateResult } from './rollout-gate.ts';
 
-/**
- * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next. A
- * rollout tells which hosts were sent the changes of a version; rollout.ts describes their states.
- */
+/** Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next. */
 export function adviceOn(rollout: GateResult, flags: GateFlags): string[] {
   // `exact` is false if the cluster no longer knows the changes of the version `unkept`: this version or a later one.
   const { version, counts, hosts, silent: unreachable, exact, unkept = version } = rollout;

@@ -19,7 +19,7 @@ interface RolloutFlags extends GateFlags {
   readonly path?: string;
 }
 
-/** The states that come from a claim: a guest's statement that it has applied a version, or has failed to. */
+/** The states that come from a claim. */
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
 const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
 const MAX_NAMED_FAILURES = 3;
@@ -57,7 +57,6 @@ the version affects, including idle ones, and always requires at least one host.
 With -o json, "outcome" is "passed", "failed", "superseded" or "timed out".
 Without --wait, it is "pending" instead of "timed out".`;
 
-/** `rollout`: shows which hosts were sent the changes of a version, and can wait until all were. */
 export function rolloutCommand(): Command {
   return manageCommand(
     'rollout',

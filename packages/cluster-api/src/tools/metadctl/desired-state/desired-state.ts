@@ -9,10 +9,7 @@ import type { MetaValues } from '../framework/meta-values.ts';
 import type { HostSettings } from './setting-schemas.ts';
 import { SourceLocations } from './source-locations.ts';
 
-/**
- * A grant (a mapping and its rules) as the files state it. If they omit one of the two, it stays as it is in the
- * cluster.
- */
+/** A grant as the files state it. If they omit one of the two, it stays as it is in the cluster. */
 export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | undefined };
 
 export interface DesiredHost extends PartialGrant {

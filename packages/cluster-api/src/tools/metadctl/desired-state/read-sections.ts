@@ -38,7 +38,7 @@ export type Section = (typeof SECTIONS)[number];
 
 /** A subtree that the schema passes through, because a function below checks it. */
 const UNCHECKED_TREE = z.custom<Tree>().optional();
-/** A grant is a mapping with its access rules. Hosts, addresses and ranges have one. */
+/** The grant of a host, an address or a range. */
 const GRANT_FIELDS = { mapping: UNCHECKED_TREE, rules: UNCHECKED_TREE };
 const BOOT_FILE_CONTENT = z.union(
   [

@@ -35,8 +35,8 @@ import { type RowSettings, RowSettingsReader } from './row-settings.ts';
 
 export interface TableFlags extends ColumnFlags {
   /**
-   * The network (a named address space) of addresses that are not written `ADDRESS@NETWORK`, and of hosts that have no
-   * address. A cell of `network_column` overrides it.
+   * The network of addresses that are not written `ADDRESS@NETWORK`, and of hosts that have no address. A cell of
+   * `network_column` overrides it.
    */
   readonly network?: string;
   readonly skip_invalid?: true;

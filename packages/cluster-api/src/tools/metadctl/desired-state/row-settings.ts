@@ -32,7 +32,6 @@ function writtenNetwork(row: NamedRow): string {
   return settingText(row, row.columns.network).toLowerCase();
 }
 
-/** Reads the settings in the rows of one file. */
 export class RowSettingsReader {
   /** By network: the text of the first cell that specifies the network, and that cell's location. */
   readonly networks = new Map<string, { readonly written: string; readonly where: string }>();

@@ -66,7 +66,6 @@ export class SourceLocations {
 
 export const MAX_REFUSALS = 20;
 
-/** Builds one error that lists the refusals of a plan. */
 export function refusalOf(reasons: readonly string[], exitCode: number): CommandError {
   if (reasons.length === 1) return new CommandError(reasons.join(), exitCode);
   const lines = reasons.slice(0, MAX_REFUSALS).map((reason) => `  ${reason}\n`);

@@ -51,7 +51,6 @@ const NAME = [
   parseName,
 ] as const;
 
-/** `gateway`: the keys with which hypervisors request metadata for their VMs, and the condition of each gateway. */
 export function gatewayCommand(): Command {
   return new Command('gateway')
     .description('Manage gateways: the proxies on hypervisors that forward metadata requests from VMs.')

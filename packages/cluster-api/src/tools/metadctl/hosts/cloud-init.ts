@@ -25,7 +25,7 @@ function seedPathOf({ name }: Host): string {
   return `${dataPathOf(name ?? '')}${SEED_KEY}`;
 }
 
-/** Removes the mapping key of the seed from a grant (the mapping and rules of an address) if there are new boot files. */
+/** Removes the mapping key of the seed from a grant if there are new boot files. */
 export function withoutSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
   if (files === null || grant.mapping.get(SEED_KEY) !== seedPathOf(host)) return grant;
   return editGrant(grant, { path: [[SEED_KEY, null]] });

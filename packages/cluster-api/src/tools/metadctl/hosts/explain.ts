@@ -19,11 +19,9 @@ import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, OR_BY_VM, type SelectedHost, selectHost } from './find-host.ts';
 import { filesWithOrigins } from './profiles.ts';
 
-// The terms of the output. A grant is the mapping and the access rules of an address. A mapping key with layers merges
-// several paths, and a value is "shadowed" if another layer's value takes its place. "Hidden" here means that the grant
-// does not let the address read the value.
+// The terms of the output. A mapping key with layers merges several paths, and a value is "shadowed" if another layer's
+// value takes its place. "Hidden" here means that the grant does not let the address read the value.
 
-/** `explain`: what a host sees, and why. */
 export function explainCommand(): Command {
   return manageCommand(
     'explain',

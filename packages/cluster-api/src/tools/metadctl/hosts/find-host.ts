@@ -13,8 +13,7 @@ import { listUpTo, printable } from '../../shared/text.ts';
 import { CommandError, EXIT, notFound, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
-// Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
-// cluster's record of a machine. An `AddressGrant` is an address with its grant (its mapping and access rules).
+// Finds the host that a command's argument refers to: by its name, its id or one of its addresses.
 
 /**
  * The host that an argument refers to. If the argument was an address, `addressGrants` has only that address. Otherwise

@@ -11,10 +11,7 @@ export const REMOVE_RULE = [
   collectPaths,
 ] as const;
 
-/**
- * Adds the flags that change a grant: the mapping (`--path`) and the rules (`--allow`, `--forbid`) of a host or a
- * range.
- */
+/** Adds the flags that change the grant of a host or a range. */
 export const EXPOSE = ['--expose', 'Allow a machine to read a host or a profile of another tenant'] as const;
 
 export function addGrantOptions<C extends Command>(command: C): C {

@@ -31,7 +31,6 @@ interface Addition {
   readonly files: BootFiles | null;
 }
 
-/** `host add`: creates a host (the cluster's record of a machine), or gives a host further addresses. */
 export function addCommand(): Command {
   const add = writeCommand('add', 'Register a machine as a host, or add addresses to an existing host.')
     .argument(
@@ -71,7 +70,7 @@ async function planAddition(
   const hostHasAddress = (address: string) => before.addressGrants.some((one) => one.address === address);
   const newAddresses = addresses.filter((address) => !flags.take_over || !hostHasAddress(address));
   const owners = await readOwners(newAddresses, flags, session);
-  // A grant is the mapping and the access rules of an address. The flags change the grants of all addresses.
+  // The flags change the grants of all addresses.
   const edit = (grant: Grant) => editGrant(withoutSeedKey(grant, before, files), flags);
   // A host without any grant starts with the default: it may read its own data. Otherwise a new address starts with the
   // grant that the cluster would give it.

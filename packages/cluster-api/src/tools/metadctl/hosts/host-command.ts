@@ -20,7 +20,6 @@ import { removeCommand } from './host-remove.ts';
 import { REPORT_COMMANDS } from './host-reports.ts';
 import { showCommand } from './host-show.ts';
 
-/** `host`: manages hosts, the cluster's records of the machines that read metadata. */
 export function hostCommand(): Command {
   const host = new Command('host')
     .description('Manage hosts: the registered machines, usually VMs, that read metadata.')

@@ -51,7 +51,6 @@ Up to 1,000 hosts change in one write, after a confirmation prompt.
   metadctl host edit web-1 web-2 --path role=/roles/web
   metadctl host edit --prefix web- --cloud-init web.yaml`;
 
-/** `host edit`: changes all addresses of some hosts, or those that the arguments name. */
 export function editCommand(): Command {
   const edit = writeCommand(
     'edit',
@@ -171,7 +170,7 @@ async function planEdit(
   return await addValues(warned, before.record, [grant.rules, edit(grant).rules], boot?.files);
 }
 
-/** Returns the grant (the mapping and rules) of the address in `--like`, or undefined without that flag. */
+/** Returns the grant of the address in `--like`, or undefined without that flag. */
 function grantToCopy({ host }: SelectedHost, address: string | undefined): Grant | undefined {
   const copiedGrant = host.addressGrants.find((one) => one.address === address);
   if (address === undefined || copiedGrant !== undefined) return copiedGrant;

@@ -10,10 +10,7 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { withoutControls } from '../framework/output.ts';
 
 // The formats of `host list --format`: a CSV table that `apply` can read back, an Ansible inventory, and an ssh_config.
-// A host is the cluster's record of a machine, and its data lie at /nodes/NAME. That path has nothing to do with the nodes of the
-// cluster.
 
-/** A host with the addresses to list. */
 export interface ListedHost {
   readonly name: string;
   /** The name of its VM, if it is enrolled. */

@@ -17,7 +17,6 @@ interface PruneFlags extends WriteFlags {
 /** A batch has at most 1000 operations, and one of them removes the data. */
 const MAX_PRUNED = 999;
 
-/** `host prune`: removes the enrolled hosts whose VM is gone. */
 export function pruneCommand(): Command {
   return writeCommand(
     'prune',

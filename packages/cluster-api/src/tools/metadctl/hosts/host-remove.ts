@@ -18,7 +18,6 @@ interface RemoveFlags extends WriteFlags {
 
 const MAX_NAMED_READERS = 5;
 
-/** `host remove`: removes a host, or takes one of several addresses from it. */
 export function removeCommand(): Command {
   return writeCommand(
     'remove',

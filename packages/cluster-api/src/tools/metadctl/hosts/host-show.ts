@@ -18,7 +18,6 @@ import { formatGrant, shownGrant } from './grant-output.ts';
 import { formatLastRequest, type LastRequest, readLastRequest } from './last-request.ts';
 import { filesWithOrigins } from './profiles.ts';
 
-/** `host show`: everything about one host. */
 export function showCommand(): Command {
   return manageCommand('show', "Show a host's addresses, /self mapping, access rules, IDs and settings.")
     .argument(...HOST_ARGUMENT)
@@ -112,8 +111,8 @@ function formatHost(host: Host, seen: Seen): string {
   const name = printable(host.name ?? '-');
   const title = `${name}  ${addressGrants.map(({ address }) => address).join(' ') || '(no address)'}`;
   const linesOf = (grant: Grant) => formatGrant(withProfileKey(grant, host.record?.profiles));
-  // A host remembers the grant (mapping and rules) of an address that it has released. Its next address in that network
-  // gets no more access than that.
+  // A host remembers the grant of an address that it has released. Its next address in that network gets no more access
+  // than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
     '',
     `the host's next address in ${network} gets at most this access:`,

@@ -16,7 +16,6 @@ export interface LastRequest {
   readonly hasGaps: boolean;
 }
 
-/** Reads a host's last request. */
 export async function readLastRequest(
   { record, addressGrants }: Host,
   session: ManageSession,

@@ -17,10 +17,7 @@ type Settings = NonNullable<IdentityState['settings']>;
 const HEADINGS = ['ID', 'NODE', 'ALGORITHM', 'STATE', 'PUBLISHED', 'SIGNS UNTIL', 'EXPIRES'];
 const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
 
-/**
- * `identity`: manages identity tokens, the JWTs with which a guest proves to a verifier such as Vault which host it is.
- * The cluster is their OpenID issuer, and each voter signs with keys of its own.
- */
+/** The cluster is the OpenID issuer of identity tokens, and each voter signs with keys of its own. */
 export function identityCommand(): Command {
   const identity = new Command('identity').description('Manage the signed identity tokens (JWTs) of hosts.');
   const commands = [setupCommand, showCommand, keysCommand, rotateCommand, withdrawCommand];

@@ -20,7 +20,6 @@ export const IDENTITY_OFF = 'identity is off; turn it on with metadctl identity 
 const MAX_TOKEN_FILE_BYTES = 1024 * 1024;
 const TIME_CLAIMS = ['iat', 'nbf', 'exp'];
 
-/** `identity export`: the files for a public web server. */
 export function exportCommand(): Command {
   return manageCommand(
     'export',
@@ -56,7 +55,6 @@ function publish(file: string, document: object): string {
   }
 }
 
-/** `identity verify`: checks an identity token as a verifier would. */
 export function verifyCommand(): Command {
   return manageCommand(
     'verify',

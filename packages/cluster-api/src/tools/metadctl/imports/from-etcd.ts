@@ -8,8 +8,7 @@ import type { ImportBuffer } from './import-buffer.ts';
 
 // The original Metad, the Go program that metad replaces, stores everything in etcd. It keeps its data at PREFIX/path.
 // Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at /_metad/rule/GROUP/ADDRESS, whatever the
-// prefix is. A group is a separate set of mappings and rules. Each group becomes a network (a named address space)
-// here.
+// prefix is. A group is a separate set of mappings and rules. Each group becomes a network here.
 
 export interface EtcdOptions {
   /** A canonical path. */

@@ -8,7 +8,7 @@ import { flagParser } from '../framework/flag-parser.ts';
 import { withClient } from '../framework/manage-command.ts';
 import type { ImportFlags, Source } from './import.ts';
 
-/** `import`: copies the content of another store. Its code is loaded only when the command runs. */
+/** The code of the import is loaded only when the command runs. */
 export function importCommand(): Command {
   const run = async (source: Source, flags: ImportFlags, command: Command): Promise<void> => {
     const { importFrom } = await import('./import.ts');

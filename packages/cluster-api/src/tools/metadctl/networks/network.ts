@@ -36,10 +36,6 @@ const FLAG_VALUES: Record<string, boolean | null> = { true: true, false: false, 
 
 type SetFlags = WriteFlags & ProxyFlags & { readonly enroll?: readonly string[] };
 
-/**
- * `network`: manages the settings of networks. A network is a named address space, such as a tenant's: the same address
- * in two networks is two clients.
- */
 export function networkCommand(): Command {
   const network = new Command('network').description(
     'Manage the settings of networks (named address spaces).',

@@ -19,10 +19,6 @@ const RANGE = [
 
 type RangeFlags = WriteFlags & GrantFlags;
 
-/**
- * `range`: one grant (a mapping with its access rules) for all addresses of a prefix that have no mapping or rules of
- * their own.
- */
 export function rangeCommand(): Command {
   // Completes a command that writes. `change` returns the range's new grant, or null to remove the range.
   const writing = (command: ManageCommand, change: (range: Range, flags: RangeFlags) => Grant | null) =>

@@ -43,7 +43,6 @@ Boot files take effect only at a VM's first boot. Hosts read the profile's data 
   metadctl profile set web --merge --cloud-init user-data
   metadctl host edit --prefix web- --profile base,web`;
 
-/** `profile`: manages the boot files and the data that many hosts share. */
 export function profileCommand(): Command {
   const profile = new Command('profile').description(
     'Manage profiles: cloud-init files and data that hosts share.',

@@ -28,7 +28,6 @@ export interface SetupFlags {
   readonly context?: string;
 }
 
-/** `metadctl setup`. */
 export async function setup(
   path: string | undefined,
   flags: SetupFlags,

@@ -16,9 +16,8 @@ import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host, waitingNetworks } from './host.ts';
 
-// Plans the change of a host, for metadctl and the console alike. A host is the record of a VM. Each of its addresses
-// has a grant: a mapping with its access rules. The caller reads the host and says which addresses and grants it shall
-// have. The plan is one conditional batch, with the differences to show before it is sent.
+// Plans the change of a host, for metadctl and the console alike. The caller reads the host and says which addresses
+// and grants it shall have. The plan is one conditional batch, with the differences to show before it is sent.
 //
 // A host also keeps grants for future addresses. While it has no address at all, it keeps one grant for its next
 // address. And when it gives up ("releases") an address, the field `next` of its record keeps the grant of that address
@@ -27,7 +26,7 @@ import { type AddressGrant, firstGrant, grantsDiffer, type Host, waitingNetworks
 /** The settings of a host, which all its addresses share. An omitted setting stays unchanged. */
 export type Settings = Pick<HostPatch, keyof HostMembers | 'networks' | 'identity' | 'profiles'>;
 
-/** New boot files (cloud-init's `user-data` and the like), and the changes of the data that go with them. */
+/** New boot files, and the changes of the data that go with them. */
 export interface BootChange {
   readonly differences: readonly Difference[];
   readonly warnings: readonly string[];
@@ -182,7 +181,6 @@ function editedReleasedGrants({ before, addressGrants, edit }: HostChange): Map<
   return new Map([...released].map(([network, grant]) => [network, edit?.(grant) ?? grant]));
 }
 
-/** Returns the differences in the grants of the released addresses. */
 function releasedGrantDifferences(change: HostChange): Difference[] {
   const { name, record } = change.before;
   return [...editedReleasedGrants(change)].flatMap(([network, grant]) =>

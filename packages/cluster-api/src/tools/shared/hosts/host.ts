@@ -2,14 +2,13 @@ import { allAddressesOf, hostNamedBy, networkNameOf } from '@metad/kv-store/inte
 import type { BatchCondition, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { type Grant, grantOf, isEmpty, isSame, NO_GRANT } from '../grant.ts';
 
-/** An address, with its grant: the mapping and the access rules that decide what it sees. */
 export interface AddressGrant extends Grant {
   readonly address: string;
 }
 
 /**
- * A host (the record of a VM), or an address that belongs to no host, as it was read before a change. It may be
- * missing: then it has no record, and no address with a mapping or rules.
+ * A host, or an address that belongs to no host, as it was read before a change. It may be missing: then it has no
+ * record, and no address with a mapping or rules.
  */
 export interface Host {
   /** Null for an address that belongs to no host. */
@@ -39,7 +38,6 @@ export function hostOf(record: ManagedHost, version: number): Host {
   };
 }
 
-/** The grant of one of a host's addresses. */
 export function grantOfAddress(record: ManagedHost, address: string): Grant {
   return grantOf(record.differs[address] ?? record.macsDiffer?.[address] ?? record);
 }

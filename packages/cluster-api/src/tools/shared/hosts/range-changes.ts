@@ -2,10 +2,7 @@ import { type Grant, grantDifferences, grantDocument, NO_GRANT } from '../grant.
 import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 
-/**
- * A range as it was read: a prefix such as `10.0.8.0/24`, whose addresses without a host share one grant (a mapping
- * with its access rules). `grant` is null if the range does not exist.
- */
+/** A range as it was read. `grant` is null if the range does not exist. */
 export interface Range {
   readonly range: string;
   readonly grant: Grant | null;
