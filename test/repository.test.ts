@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { configurationPage } from '../packages/cluster-api/src/server/config/configuration-page.ts';
+import { configurationPage } from './manual/configuration-page.ts';
 import { SOURCE_RULES, TEST_RULES } from './repository/code-rules.ts';
 import { LINK_RULE, TOP_LEVEL_RULE } from './repository/file-rules.ts';
 import { LAYOUT_RULES } from './repository/layout-rules.ts';
