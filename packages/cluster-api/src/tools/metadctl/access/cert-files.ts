@@ -3,8 +3,7 @@ import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { createDirectory, createSynced, renameDurably } from '@metad/kv-store/internal';
 import type { Credentials } from '../../../common/certificates/sign.ts';
-import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { CommandError, failingAs } from '../framework/command-error.ts';
 
 /** Where a certificate and its key are, as absolute paths. */
 export interface CredentialFiles {
@@ -45,11 +44,7 @@ export function readAuthority(dir: string): Credentials {
 }
 
 function read<T>(file: string, parse: (pem: Buffer) => T): T {
-  try {
-    return parse(readFileSync(file));
-  } catch (error) {
-    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
-  }
+  return failingAs(`cannot read ${file}`, () => parse(readFileSync(file)));
 }
 
 export interface WriteOptions {
@@ -94,9 +89,5 @@ export function writeCredentials(
 
 /** Turns an error of the file system into a CommandError. */
 function withFileErrors(file: string, action: (file: string) => void): void {
-  try {
-    action(file);
-  } catch (error) {
-    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
-  }
+  failingAs(`cannot write ${file}`, () => action(file));
 }

@@ -6,7 +6,7 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isHostName } from '../../../common/values/address.ts';
 import { printable, shellWord } from '../../shared/text.ts';
-import { CommandError, conflict } from '../framework/command-error.ts';
+import { CommandError, conflict, failingAs } from '../framework/command-error.ts';
 
 /** An IP address or a host name, without a port. */
 export const ADDRESS = z.union([z.ipv6(), z.string().refine(isHostName)]);
@@ -135,9 +135,5 @@ export function readRecord(dir: string): ClusterRecord | null {
 
 export function writeRecord(dir: string, record: ClusterRecord): void {
   const file = join(dir, RECORD_FILE);
-  try {
-    writeDurably(file, `${JSON.stringify(record, null, 2)}\n`);
-  } catch (error) {
-    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
-  }
+  failingAs(`cannot write ${file}`, () => writeDurably(file, `${JSON.stringify(record, null, 2)}\n`));
 }

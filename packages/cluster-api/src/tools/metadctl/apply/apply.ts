@@ -1,4 +1,3 @@
-import { statSync } from 'node:fs';
 import type { WriteResult } from '@metad/metad-api/client';
 import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
@@ -9,6 +8,7 @@ import { CLOUD_INIT, DesiredState } from '../desired-state/desired-state.ts';
 import { readFolder } from '../desired-state/read-folder.ts';
 import { addSections } from '../desired-state/read-sections.ts';
 import { addTable, type TableFlags } from '../desired-state/read-table.ts';
+import { isFolder } from '../framework/boot-files.ts';
 import { CommandError, EXIT, usageError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
@@ -61,9 +61,9 @@ const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
 export function readDesiredState(source: string, flags: InputFlags = {}): DesiredState {
   const { format } = flags;
   const name = nameOfFile(source);
-  const isFolder = source !== '-' && isDirectory(source);
-  const desired = isFolder ? readFolder(source, flags) : new DesiredState();
-  if (!isFolder) {
+  const readsFolder = source !== '-' && isFolder(source);
+  const desired = readsFolder ? readFolder(source, flags) : new DesiredState();
+  if (!readsFolder) {
     const text = readUserText(source);
     desired.isTable = format === undefined ? /\.(?:csv|tsv|txt)$/i.test(source) : format === 'csv';
     if (desired.isTable) {
@@ -82,14 +82,6 @@ export function readDesiredState(source: string, flags: InputFlags = {}): Desire
     throw new FileError(`${name} defines no data, host, profile, address, range or network${causes.join()}`);
   }
   return desired;
-}
-
-function isDirectory(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return false; // The later attempt to read the path as a file reports the error.
-  }
 }
 
 /** Shows the plan, asks the user, and writes. Returns whether the cluster has the desired state afterwards. */

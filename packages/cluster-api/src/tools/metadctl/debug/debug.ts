@@ -7,12 +7,11 @@ import { writeDurably } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
 import { openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
-import { reasonOf } from '../../../common/process/reason.ts';
 import { duration, PROFILE_MS } from '../../../common/values/values.ts';
 import { listNodes } from '../../shared/cluster-view.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { withFileErrors } from '../backup-targets/backup-target.ts';
-import { CommandError, conflict, unavailable, usageError } from '../framework/command-error.ts';
+import { conflict, failingAs, unavailable, usageError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
@@ -78,7 +77,7 @@ async function writeBundle(
     return;
   }
   const part = join(dirname(file), `.metad-debug-${randomUUID()}`);
-  writing(file, () => writeDurably(file, archive, { replaces: false, part }));
+  failingAs(`cannot write ${file}`, () => writeDurably(file, archive, { replaces: false, part }));
   session.show(
     { file, ...manifest },
     {
@@ -140,15 +139,7 @@ function checkTarget(file: string): void {
   if (file === '-') return;
   if (file === '' || file.endsWith('/'))
     throw usageError('expected the name of a file, such as bundle.tar.gz');
-  if (writing(file, () => lstatSync(file, { throwIfNoEntry: false })))
+  if (failingAs(`cannot write ${file}`, () => lstatSync(file, { throwIfNoEntry: false })))
     throw conflict(`${file} already exists; choose another file name`);
-  writing(file, () => accessSync(dirname(file), constants.W_OK));
-}
-
-function writing<T>(file: string, step: () => T): T {
-  try {
-    return step();
-  } catch (error) {
-    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
-  }
+  failingAs(`cannot write ${file}`, () => accessSync(dirname(file), constants.W_OK));
 }

@@ -1,8 +1,9 @@
 import type { Claim, GuestRequest, GuestRequests, UnresponsiveNode } from '@metad/metad-api/client';
 import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { ago, printable } from '../../shared/text.ts';
 import { statusOf, usageError } from '../framework/command-error.ts';
+import { limitUpTo } from '../framework/listing.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { OR_BY_VM, selectHost } from '../hosts/find-host.ts';
@@ -59,13 +60,6 @@ export function requestsCommand(): Command {
 function byAddress(requests: readonly GuestRequest[]): GuestRequest[] {
   const { compare } = new Intl.Collator('en', { numeric: true });
   return requests.toSorted((a, b) => compare(a.address, b.address) || +b.identified - +a.identified);
-}
-
-export function limitUpTo(max: number): (text: string) => number {
-  return (text) => {
-    if (/^[1-9]\d{0,8}$/.test(text) && Number(text) <= max) return Number(text);
-    throw new InvalidArgumentError(`Expected a whole number from 1 to ${max}.`);
-  };
 }
 
 /**

@@ -6,10 +6,11 @@ import { ago, plural, printable } from '../../shared/text.ts';
 import { parseVersion } from '../data/history.ts';
 import { CommandError, usageError } from '../framework/command-error.ts';
 import { flagParser, timeoutOption } from '../framework/flag-parser.ts';
+import { limitUpTo } from '../framework/listing.ts';
 import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
-import { limitUpTo, warnOfUnreachable } from './requests.ts';
+import { warnOfUnreachable } from './requests.ts';
 import { adviceOn, warningsOn } from './rollout-advice.ts';
 import { checkGate, type GateFlags, type GateResult, parseMinimum } from './rollout-gate.ts';
 

@@ -90,7 +90,7 @@ function stemOf(name: string): string {
   return name.toLowerCase().replace(/\..*|[-_ ]/g, '');
 }
 
-function isFolder(path: string): boolean {
+export function isFolder(path: string): boolean {
   return statOf(path)?.isDirectory() === true;
 }
 

@@ -1,3 +1,4 @@
+import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 
 /** The exit codes of metadctl. */
@@ -60,4 +61,13 @@ export function onStatus<T>(status: number, fallback: T): (error: unknown) => T 
 /** A handler for `catch` that gives a 409 the exit code of a conflict. */
 export function rethrowConflict(error: unknown): never {
   throw error instanceof Error && statusOf(error) === 409 ? conflict(printable(error.message)) : error;
+}
+
+/** Runs a synchronous step, and turns its error into a CommandError that begins with `failure`. */
+export function failingAs<T>(failure: string, step: () => T): T {
+  try {
+    return step();
+  } catch (error) {
+    throw new CommandError(`${failure}: ${reasonOf(error)}`);
+  }
 }

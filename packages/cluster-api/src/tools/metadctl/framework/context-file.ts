@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { homeFolder } from '../../../common/files/home-folder.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError, notFound } from './command-error.ts';
+import { CommandError, failingAs, notFound } from './command-error.ts';
 
 /** A context: the saved options for the connection to one cluster, as in kubectl. Files have absolute paths. */
 const CONTEXT = z.strictObject({
@@ -89,11 +89,9 @@ export class ContextFile {
     const parsed = yaml.parseDocument(this.#text, options);
     const document = parsed.contents === null ? new yaml.Document({}, options) : parsed;
     edit(document);
-    try {
+    failingAs(`cannot write ${this.path}`, () => {
       createDirectory(dirname(this.path), 'the folder', 0o777);
       writeDurably(this.path, document.toString());
-    } catch (error) {
-      throw new CommandError(`cannot write ${this.path}: ${reasonOf(error)}`);
-    }
+    });
   }
 }

@@ -1,4 +1,3 @@
-import type { MetadataValue } from '@metad/metad-api/client';
 import { Option } from 'commander';
 import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
@@ -65,11 +64,6 @@ export function parseDocument(text: string, name: string, format?: FormatFlags['
   const parsed = parseTree(text, name, { isJson: format === 'json' });
   if (parsed.form !== 'empty') return parsed;
   throw new FileError(`${name} is empty; to remove everything, use metadctl delete`);
-}
-
-/** Like `parseDocument`, for callers that take lists as branches. */
-export function parseContent(text: string, name: string): MetadataValue {
-  return parseDocument(text, name).tree as MetadataValue;
 }
 
 /** Editors and shells end a text with a line break, which is not part of the value. */

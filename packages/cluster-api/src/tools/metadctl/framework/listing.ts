@@ -63,7 +63,12 @@ export class Listing {
   }
 }
 
-export function parseLimit(text: string): number {
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Expected a whole number from 1 to 999999999.');
+/** Returns a parser for the option `--limit`. */
+export function limitUpTo(max: number): (text: string) => number {
+  return (text) => {
+    if (/^[1-9]\d{0,8}$/.test(text) && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`Expected a whole number from 1 to ${max}.`);
+  };
 }
+
+export const parseLimit = limitUpTo(999_999_999);

@@ -6,7 +6,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { expiredNodeAdvice, readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, usageError } from './command-error.ts';
+import { CommandError, EXIT, failingAs, usageError } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import { failureAdvice } from './failure-advice.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
@@ -336,11 +336,7 @@ function tokenIn(file: string): string {
 }
 
 function readPem(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
-  }
+  return failingAs(`cannot read ${file}`, () => readFileSync(file, 'utf8'));
 }
 
 function readPair(certFile: string, keyFile: string): { readonly cert: string; readonly key: string } {

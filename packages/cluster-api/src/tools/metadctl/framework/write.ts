@@ -5,6 +5,7 @@ import type { Difference } from '../../shared/differences.ts';
 import { warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
 import { unplannedDifferences } from '../../shared/previews.ts';
 import { describeReach } from '../../shared/reach.ts';
+import { plural } from '../../shared/text.ts';
 import { conflict, onStatus, rethrowConflict, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { formatDifferences, printedChanges } from './format-differences.ts';
@@ -250,15 +251,11 @@ export function undoAdvice({ version, isFinal }: WriteResult): string {
 
 function question(changed: number, removed: number): string {
   const parts = [
-    ...(changed > 0 ? [`change ${count(changed)}`] : []),
-    ...(removed > 0 ? [`remove ${count(removed)}`] : []),
+    ...(changed > 0 ? [`change ${plural(changed, 'value')}`] : []),
+    ...(removed > 0 ? [`remove ${plural(removed, 'value')}`] : []),
   ];
   const text = parts.join(' and ');
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}?`;
-}
-
-export function count(values: number): string {
-  return `${values.toLocaleString('en')} ${values === 1 ? 'value' : 'values'}`;
 }
 
 /** Tells the user what a failed condition means. */

@@ -1,5 +1,6 @@
 import { styleText } from 'node:util';
 import { isMacClient } from '@metad/kv-store/internal';
+import { joinPath } from '@metad/kv-store/internal/path';
 import type { ExplainedBranch, Explanation, Refusal } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
@@ -251,7 +252,7 @@ function rowsOf({ path, data, leaves }: ExplainedBranch): string[][] {
     .map(([reason, decided]) => {
       const [{ visible, rule, target } = { visible: false }] = decided;
       const below = belowBranch(data, rule?.path ?? target?.path ?? data);
-      const at = pathText(join(path, below), join(data, below));
+      const at = pathText(joinPath(path, below), joinPath(data, below));
       return [visible ? SEES : HIDDEN, at, String(decided.length), reason];
     })
     .sort(([, a = ''], [, b = '']) => (a < b ? -1 : 1));
@@ -263,9 +264,5 @@ function rowsOf({ path, data, leaves }: ExplainedBranch): string[][] {
  */
 function belowBranch(branch: string, rule: string): string {
   const depth = branch === '/' ? 1 : branch.split('/').length;
-  return rule === '/' ? '' : rule.split('/').slice(depth).join('/');
-}
-
-function join(path: string, below: string): string {
-  return below === '' ? path : `${path === '/' ? '' : path}/${below}`;
+  return `/${rule.split('/').slice(depth).join('/')}`;
 }

@@ -7,7 +7,6 @@ import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode, issueServer } from '../../../common/certificates/issue.ts';
 import { namesHost } from '../../../common/certificates/names.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
-import { reasonOf } from '../../../common/process/reason.ts';
 import { isSignedBy, readCertificates } from '../../../server/for-tools.ts';
 import { AUTHORITY_DAYS, hostAddress } from '../access/cert.ts';
 import { readAuthority } from '../access/cert-files.ts';
@@ -19,7 +18,7 @@ import {
   type RecordedNode,
   writeRecord,
 } from '../access/cluster-record.ts';
-import { CommandError, conflict } from '../framework/command-error.ts';
+import { CommandError, conflict, failingAs } from '../framework/command-error.ts';
 import { PRIVATE, writeIfMissing } from './new-file.ts';
 import { formatNodeFile, MAX_NODE_FILE_BYTES, type NodeFile, readNodeFile } from './node-file.ts';
 import { movedSettings, settingsOf, withSettings } from './node-settings.ts';
@@ -254,12 +253,10 @@ export class KeyDirectory {
   }
 
   #expectAddress(name: string, { id, address }: RecordedNode): void {
-    let certificate: X509Certificate;
-    try {
-      certificate = new X509Certificate(this.read(name));
-    } catch (error) {
-      throw new CommandError(`cannot use ${join(this.path, name)}: ${reasonOf(error)}`);
-    }
+    const certificate = failingAs(
+      `cannot use ${join(this.path, name)}`,
+      () => new X509Certificate(this.read(name)),
+    );
     if (namesHost(certificate, address)) return;
     throw conflict(
       `${join(this.path, name)} is not valid for ${address}; to replace it, run ` +
@@ -287,11 +284,7 @@ export class KeyDirectory {
   }
 
   #writing(write: () => void): void {
-    try {
-      write();
-    } catch (error) {
-      throw new CommandError(`cannot write in ${this.path}: ${reasonOf(error)}`);
-    }
+    failingAs(`cannot write in ${this.path}`, write);
   }
 }
 

@@ -1,18 +1,15 @@
 import { existsSync, rmSync } from 'node:fs';
 import { type FilePermissions, writeDurably } from '@metad/kv-store/internal';
-import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { failingAs } from '../framework/command-error.ts';
 
 export const PRIVATE: FilePermissions = { mode: 0o600 };
 
 /** Writes a file unless it exists. After a crash it is missing, or whole and with its permissions. Throws a CommandError. */
 export function writeIfMissing(file: string, text: string, permissions: FilePermissions): void {
   const part = `${file}.part`;
-  try {
+  failingAs(`cannot write ${file}`, () => {
     rmSync(part, { force: true });
     if (!existsSync(file))
       writeDurably(file, text, { ...permissions, ignoresUmask: true, replaces: false, part });
-  } catch (error) {
-    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
-  }
+  });
 }
