@@ -61,32 +61,29 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 	for end := time.Now().Add(conflictWait); ; client.Sleep(ctx, conflictPause) {
 		answer, err := api.Write(ctx, client.Write{Method: http.MethodPost, Path: "/v1/batch", Body: b, IsVersioned: isVersioned})
 		refused, isRefused := errors.AsType[*client.Refusal](err)
-		switch {
-		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
+		if !isRefused || errors.Is(err, client.ErrUnknownOutcome) {
 			return answer, err
-		case refused.Details.Remedy == "takeData":
-			return answer, tenantError(err)
-		case refused.Details.Remedy == "exposeTenant":
-			return answer, exposureError(err)
-		case b.retriesConflict && refused.Status == http.StatusConflict && time.Now().Before(end):
-			continue
-		case refused.Details.Remedy != "takeOver":
+		}
+		remedy := refused.Details.Remedy
+		mayResolve := remedy == "takeOver" || (b.retriesConflict && refused.Status == http.StatusConflict && adviceByRemedy[remedy] == "")
+		if !mayResolve || time.Now().After(end) {
 			refused.Message = refused.WithoutPosition()
-			return answer, err
-		case time.Now().After(end):
-			return answer, addressError(err)
+			return answer, withAdvice(err, remedy)
 		}
 	}
 }
 
-func tenantError(refused error) error {
-	return fmt.Errorf("%s. Nothing was written. Delete that data, or choose another name", causeOf(refused))
+// adviceByRemedy replaces the advice of a node, which refers to options of the API that the provider does not offer.
+var adviceByRemedy = map[string]string{
+	"takeData":     "Delete that data, or choose another name",
+	"exposeTenant": "If you intend that, grant the access once with metadctl and --expose",
+	"takeOver":     "Release the address from its current owner first",
 }
 
-func exposureError(refused error) error {
-	return fmt.Errorf("%s. Nothing was written. If you intend that, grant the access once with metadctl and --expose", causeOf(refused))
-}
-
-func addressError(taken error) error {
-	return fmt.Errorf("%s. Nothing was written. Release the address from its current owner first", causeOf(taken))
+// withAdvice returns the refusal unchanged if the provider has no advice for the remedy.
+func withAdvice(refused error, remedy string) error {
+	if advice := adviceByRemedy[remedy]; advice != "" {
+		return fmt.Errorf("%s. Nothing was written. %s", causeOf(refused), advice)
+	}
+	return refused
 }

@@ -36,7 +36,7 @@ func addWarnings(diagnostics *diag.Diagnostics, warnings []string) {
 	}
 }
 
-// causeOf returns a node's error message without its advice. That advice names options of the API, which the provider does not offer.
+// causeOf returns a node's error message without its advice.
 func causeOf(err error) string {
 	if refusal, ok := errors.AsType[*client.Refusal](err); ok && refusal.Details.Cause != "" {
 		return refusal.Details.Cause

@@ -53,23 +53,10 @@ func knownPart(config object) object {
 }
 
 func withoutUnknown(value any) any {
-	switch value := value.(type) {
-	case plain.Unknown:
+	if value == (plain.Unknown{}) {
 		return ""
-	case []any:
-		items := make([]any, len(value))
-		for i, item := range value {
-			items[i] = withoutUnknown(item)
-		}
-		return items
-	case object:
-		members := object{}
-		for name, member := range value {
-			members[name] = withoutUnknown(member)
-		}
-		return members
 	}
-	return value
+	return plain.MapChildren(value, func(_ string, part any) any { return withoutUnknown(part) })
 }
 
 // refusal is the provider's verdict that a write would fail. Its cause may be a node's response (a client.Refusal), or a check of
@@ -109,12 +96,8 @@ func (l *lifecycle) dryRun(ctx context.Context, w plannedWrite) error {
 	// can't take that risk: it removes the old resource first.
 	case !w.replaces():
 		return nil
-	case answer.Details.Remedy == "takeOver":
-		return refusal{error: addressError(answer)}
-	case answer.Details.Remedy == "exposeTenant":
-		return refusal{error: exposureError(answer)}
-	case answer.Details.Remedy == "takeData":
-		return refusal{error: tenantError(answer)}
+	case adviceByRemedy[answer.Details.Remedy] != "":
+		return refusal{error: withAdvice(answer, answer.Details.Remedy)}
 	}
 	return refusal{error: errors.New(answer.WithoutPosition())}
 }

@@ -41,16 +41,8 @@ func escaped(value any) any {
 		if strings.HasPrefix(value, placeholder) {
 			return jsonPlaceholder(value)
 		}
-	case []any:
-		return mapSlice(value, escaped)
-	case Object:
-		object := make(Object, len(value))
-		for name, member := range value {
-			object[name] = escaped(member)
-		}
-		return object
 	}
-	return value
+	return MapChildren(value, func(_ string, part any) any { return escaped(part) })
 }
 
 func jsonPlaceholder(value any) string {

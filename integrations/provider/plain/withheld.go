@@ -60,7 +60,7 @@ func (w Withheld) Revealed(value any) any {
 	if w.has(value) {
 		return w[value.(string)]
 	}
-	return mapChildren(value, func(_ string, part any) any { return w.Revealed(part) })
+	return MapChildren(value, func(_ string, part any) any { return w.Revealed(part) })
 }
 
 // UsedBy returns the entries whose tokens are in `value`, or nil if there are none.
@@ -82,7 +82,7 @@ func FillTokensFrom(state, fresh any) any {
 		return fresh
 	}
 	freshParts := childrenOf(fresh)
-	return mapChildren(state, func(name string, part any) any { return FillTokensFrom(part, freshParts[name]) })
+	return MapChildren(state, func(name string, part any) any { return FillTokensFrom(part, freshParts[name]) })
 }
 
 func isToken(value any) bool {
@@ -90,8 +90,8 @@ func isToken(value any) bool {
 	return tokenPattern.MatchString(text)
 }
 
-// mapChildren converts each member or item of a branch. It returns a leaf unchanged.
-func mapChildren(value any, convert func(name string, part any) any) any {
+// MapChildren converts each member or item of a branch. It returns a leaf unchanged.
+func MapChildren(value any, convert func(name string, part any) any) any {
 	switch value := value.(type) {
 	case []any:
 		items := slices.Clone(value)
