@@ -6,6 +6,7 @@ import { ChecksumWriter } from './apply/checksums/checksum-writer.ts';
 import { HISTORY_LIMITS, HistoryTable } from './apply/history/history-table.ts';
 import { SKIPPED_SETTING, SkippedVersions, versionAfterSkip } from './apply/history/skipped-versions.ts';
 import { restoredLeaseSettings } from './apply/leases/lease-rows.ts';
+import { SettingsTable } from './apply/settings/settings-table.ts';
 import {
   decodePosition,
   encodePosition,
@@ -135,12 +136,12 @@ function replaceSettings(db: Database.Database, { settings = () => [] }: Restore
   const state = db
     .prepare('SELECT feature_level AS featureLevel, version, time FROM state')
     .get() as BackupState;
-  const insert = db.prepare('INSERT INTO main.settings (name, value) VALUES (?, ?)');
+  const table = new SettingsTable(db);
   db.transaction(() => {
     // The settings include the credentials, and those of the old cluster must not be valid in the new cluster.
     db.exec('DELETE FROM main.settings');
     for (const setting of [...settings(before, state), ...restoredLeaseSettings(before)])
-      insert.run(...setting);
+      table.set(...setting);
   })();
 }
 
@@ -159,10 +160,7 @@ function resetPosition(db: Database.Database, plan: RestorePlan): Position {
   const before = decoding(backup, () => decodePosition(row), 'use another backup');
   const applied = { term: term(1), leader: identity.node, index: logIndex(1) };
   const next = versionAfterSkip({ ...before, version: Math.max(before.version, afterVersion) }, Date.now());
-  db.prepare('INSERT OR REPLACE INTO main.settings (name, value) VALUES (?, ?)').run(
-    SKIPPED_SETTING,
-    JSON.stringify(new SkippedVersions(next)),
-  );
+  new SettingsTable(db).set(SKIPPED_SETTING, JSON.stringify(new SkippedVersions(next)));
   const history = new HistoryTable(db, HISTORY_LIMITS);
   const lastTrimmedVersion = history.add({
     version: next,

@@ -29,6 +29,11 @@ export interface ChecksummedTable {
   readonly isAside: boolean;
 }
 
+export function columnsOf(table: string): Pick<ChecksummedTable, 'key' | 'columns'> {
+  const [key = [], content = []] = CHECKSUMMED[table]?.map((list) => list.split(' ')) ?? [];
+  return { key, columns: [...key, ...content] };
+}
+
 /** The tables of the attached database `schema` that have checksums or will get them, in the order of their names. */
 export function checksummedTables(db: Database.Database, schema = 'main'): ChecksummedTable[] {
   const names = db.prepare<[], string>(`SELECT name FROM ${schema}.sqlite_schema ORDER BY name`).pluck();
@@ -36,8 +41,7 @@ export function checksummedTables(db: Database.Database, schema = 'main'): Check
     // An aside table has the columns of its tree: see aside-tables.ts.
     const tree = /^kept_(data|mapping)_\d+$/.exec(name)?.[1];
     if (!Object.hasOwn(CHECKSUMMED, tree ?? name)) return [];
-    const [key = [], content = []] = CHECKSUMMED[tree ?? name]?.map((list) => list.split(' ')) ?? [];
-    return [{ name, key, columns: [...key, ...content], isAside: tree !== undefined }];
+    return [{ name, ...columnsOf(tree ?? name), isAside: tree !== undefined }];
   });
 }
 

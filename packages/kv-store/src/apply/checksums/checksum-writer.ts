@@ -1,5 +1,4 @@
 import type Database from 'better-sqlite3';
-import { setPragmas } from '../../files/pragmas.ts';
 import {
   addChecksumColumns,
   type ChecksummedTable,
@@ -17,15 +16,24 @@ const FIRST_ROW = '[""]';
 
 function createTriggers(db: Database.Database, { name, key, columns }: ChecksummedTable): void {
   const of = (row: 'OLD' | 'NEW', names: readonly string[]) => names.map((column) => `${row}.${column}`);
-  const save = `UPDATE main.${name} SET checksum = replace_checksum(checksum, ${columns})
-    WHERE (${key}) = (${of('NEW', key)})`;
   // An update verifies the old row, because the new checksum would otherwise hide damage in the unchanged columns.
+  // A RowInserter replaces all columns, and sets the checksum itself.
   db.exec(`
-    CREATE TEMP TRIGGER IF NOT EXISTS ${name}_insert AFTER INSERT ON main.${name} BEGIN ${save}; END;
     CREATE TEMP TRIGGER IF NOT EXISTS ${name}_update AFTER UPDATE OF ${columns} ON main.${name}
-      BEGIN SELECT verify_row(OLD.checksum, ${of('OLD', columns)}); ${save}; END;
+      WHEN NEW.checksum IS OLD.checksum BEGIN
+        SELECT verify_row(OLD.checksum, ${of('OLD', columns)});
+        UPDATE main.${name} SET checksum = replace_checksum(checksum, ${columns}) WHERE (${key}) = (${of('NEW', key)});
+      END;
     CREATE TEMP TRIGGER IF NOT EXISTS ${name}_delete AFTER DELETE ON main.${name}
       BEGIN SELECT remove_checksum(OLD.checksum); END`);
+}
+
+const writers = new WeakMap<Database.Database, ChecksumWriter>();
+
+/** Returns null while the state has no checksums. */
+export function checksumWriterOf(db: Database.Database): ChecksumWriter | null {
+  const writer = writers.get(db);
+  return writer?.isEnabled ? writer : null;
 }
 
 /** Verifies and updates the checksums on a connection that writes to the state, and adds them to an older state. */
@@ -41,14 +49,13 @@ export class ChecksumWriter {
     defineFunctions(db);
     db.function('remove_checksum', (checksum) => {
       this.#change -= Number(checksum);
+      return 0;
     });
     db.function('replace_checksum', { varargs: true }, (before, ...columns) => {
-      const checksum = checksumOf(columns);
-      this.#change += checksum - Number(before);
-      return checksum;
+      this.#change -= Number(before);
+      return this.count(checksumOf(columns));
     });
-    // Without this, `INSERT OR REPLACE` would run no trigger for the row that it deletes.
-    setPragmas(db, 'recursive_triggers = ON');
+    writers.set(db, this);
     this.reload();
   }
 
@@ -80,6 +87,12 @@ export class ChecksumWriter {
     const result = write();
     if (this.#change !== 0) this.#addToTotal?.run(this.#change);
     return result;
+  }
+
+  /** Adds the checksum of a new row to the total, and returns that checksum. */
+  count(checksum: number): number {
+    this.#change += checksum;
+    return checksum;
   }
 
   /** Adds the columns, and runs the first step of the migration. */
@@ -126,7 +139,7 @@ export function withPlainTable<T>(db: Database.Database, name: string, action: (
   const table = hasChecksums(db) ? checksummedTables(db).find((one) => one.name === name) : undefined;
   if (table === undefined) return action();
   db.exec(`DROP VIEW temp.${name}`);
-  for (const event of ['insert', 'update', 'delete']) db.exec(`DROP TRIGGER temp.${name}_${event}`);
+  for (const event of ['update', 'delete']) db.exec(`DROP TRIGGER temp.${name}_${event}`);
   const result = action();
   createView(db, table);
   createTriggers(db, table);

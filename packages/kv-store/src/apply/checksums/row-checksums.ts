@@ -8,16 +8,30 @@ import { type ChecksummedTable, checksummedTables, checksumsQuery } from './chec
  * checksums, `state.checksum_total`, reveals lost rows.
  *
  * No query has to handle checksums. On a node's connections, a temporary view shadows each table and verifies every row
- * that is read, and temporary triggers update the checksums. Neither is stored in the file, so other SQLite clients see
- * plain tables. Writes must specify `main.TABLE`, and a read from `main.TABLE` is not verified.
+ * that is read, and temporary triggers handle updates and deletions. Neither is stored in the file, so other SQLite
+ * clients see plain tables. Only a RowInserter may insert rows. A read from `main.TABLE` is not verified.
  *
  * Each node computes its own checksums, and they are not part of the hash that the nodes compare. A row that was already
  * wrong when it got its checksum is therefore still found by the next consistency check.
  */
 
-/** This is part of the file format. JSON also covers the types: one flipped bit can turn a TEXT into a BLOB. */
+/**
+ * This is part of the file format. Each column contributes two words: the halves of an integer, or the CRC-32 of its
+ * bytes and a mark of its type, because one flipped bit can turn a TEXT into a BLOB.
+ */
 export function checksumOf(columns: readonly unknown[]): number {
-  return crc32(JSON.stringify(columns)) | 0;
+  let sum = 0;
+  for (const column of columns) {
+    if (typeof column === 'number') sum = mix(mix(sum, column), column / 2 ** 32);
+    else if (typeof column === 'string') sum = mix(mix(sum, crc32(column)), -1);
+    else sum = column instanceof Uint8Array ? mix(mix(sum, crc32(column)), -2) : mix(sum, -3);
+  }
+  return sum;
+}
+
+/** Each step is reversible, so a change of any one word changes the checksum. */
+function mix(sum: number, word: number): number {
+  return Math.imul(((sum << 13) | (sum >>> 19)) ^ word, 0x9e37_79b1);
 }
 
 export function defineFunctions(db: Database.Database): void {

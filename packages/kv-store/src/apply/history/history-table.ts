@@ -1,6 +1,7 @@
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { Version } from '../../commands/version.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 
 /** All nodes must have the same limits, or their rows would differ. */
 export interface HistoryLimits {
@@ -41,7 +42,7 @@ type Columns = [version: number, time: number, author: string, bytes: number, ch
  */
 export class HistoryTable {
   readonly #limits: HistoryLimits;
-  readonly #insert: Database.Statement<Columns>;
+  readonly #rows: RowInserter<Columns>;
   readonly #oldest: Database.Statement<[], [version: Version, bytes: number]>;
   readonly #removeUpTo: Database.Statement<[version: number]>;
   readonly #changes: Database.Statement<[version: number], string | null>;
@@ -51,11 +52,9 @@ export class HistoryTable {
 
   constructor(db: Database.Database, limits: HistoryLimits) {
     this.#limits = limits;
-    this.#insert = db.prepare(
-      'INSERT INTO main.history (version, time, author, bytes, changes) VALUES (?, ?, ?, ?, ?)',
-    );
+    this.#rows = new RowInserter(db, 'history');
     this.#oldest = db
-      .prepare<[], [Version, number]>('SELECT version, bytes FROM history ORDER BY version')
+      .prepare<[], [Version, number]>('SELECT version, bytes FROM main.history ORDER BY version')
       .raw();
     this.#removeUpTo = db.prepare('DELETE FROM main.history WHERE version <= ?');
     this.#changes = db
@@ -85,7 +84,7 @@ export class HistoryTable {
    */
   add({ version, time, author, changes }: HistoryRow): Version | null {
     const bytes = rowBytes + Buffer.byteLength(author) + Buffer.byteLength(changes ?? '');
-    this.#insert.run(version, time, author, bytes, changes);
+    this.#rows.insert(version, time, author, bytes, changes);
     this.#versions += 1;
     this.#bytes += bytes;
     const { maxVersions, maxBytes } = this.#limits;

@@ -1,7 +1,7 @@
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { Version } from '../../commands/version.ts';
-import { RowInserter } from '../../files/row-inserter.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import { asideTables, dropAside, purgeAside } from './aside-tables.ts';
 import type { PriorValue } from './history-changes.ts';
 
@@ -32,6 +32,8 @@ export function holdsNewNames(maxBytes: number, names: readonly string[]): boole
 export const IS_UNDOABLE = `(expired = 0 AND NOT EXISTS (
   SELECT 1 FROM main.kept WHERE kept.version = undo.version AND kind = 'erased'))`;
 
+export type KeptRow = [version: number, kind: string, name: string, removed: number, before: string | null];
+
 export interface KeptVersion {
   readonly version: Version;
   readonly time: number;
@@ -49,9 +51,8 @@ export class KeptValues {
   readonly #db: Database.Database;
   readonly #limits: KeptLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
-  readonly #added: RowInserter<
-    [version: number, kind: string, name: string, removed: number, before: string | null]
-  >;
+  readonly #added: RowInserter<KeptRow>;
+  readonly #undoable: RowInserter<[version: number, time: number, author: string, bytes: number, expired: 0]>;
   #versions: number;
   #bytes: number;
   /** Size of expired versions that still have rows. */
@@ -61,7 +62,8 @@ export class KeptValues {
     this.#db = db;
     this.#limits = limits;
     this.#statements = prepareStatements(db);
-    this.#added = new RowInserter(db, 'INSERT OR FAIL INTO main.kept (version, kind, name, removed, before)');
+    this.#added = new RowInserter(db, 'kept');
+    this.#undoable = new RowInserter(db, 'undo');
     [this.#versions, this.#bytes, this.#expiredBytes] = this.#statements.sums.get() ?? [0, 0, 0];
   }
 
@@ -95,7 +97,7 @@ export class KeptValues {
   end(keptWriter: KeptWriter | null, { version, time, author }: KeptVersion): void {
     this.#added.flush();
     if (keptWriter !== null && keptWriter.rows > 0) {
-      this.#statements.addVersion.run(version, time, author, keptWriter.bytes);
+      this.#undoable.insert(version, time, author, keptWriter.bytes, 0);
       this.#versions += 1;
       this.#bytes += keptWriter.bytes;
       while (this.#bytes > keptWriter.maxBytes || this.#versions > this.#limits.maxVersions)
@@ -119,15 +121,16 @@ export class KeptValues {
    */
   erase(versions: readonly Version[]): void {
     const db = this.#db;
+    const marks = new RowInserter<KeptRow>(db, 'kept', { replaces: true });
+    const isKept = db.prepare<[version: number]>('SELECT 1 FROM undo WHERE version = ?');
     const steps = [
       "DELETE FROM main.kept WHERE version = :version AND kind IN ('data', 'file')",
-      `INSERT OR IGNORE INTO main.kept (version, kind, name, removed, before)
-         SELECT version, 'erased', '', 0, NULL FROM undo WHERE version = :version`,
       `UPDATE main.undo SET bytes = (SELECT sum(${rowBytes} + octet_length(name) + coalesce(octet_length(before), 0))
          FROM main.kept WHERE version = :version) WHERE version = :version`,
     ].map((sql) => db.prepare<{ version: number }>(sql));
     for (const version of versions) {
       for (const { table } of asideTables(db, version)) dropAside(db, table);
+      if (isKept.get(version)) marks.insert(version, 'erased', '', 0, null);
       for (const step of steps) step.run({ version });
     }
     [this.#versions, this.#bytes, this.#expiredBytes] = this.#statements.sums.get() ?? [0, 0, 0];
@@ -217,9 +220,6 @@ function prepareStatements(db: Database.Database) {
            coalesce(sum(bytes) FILTER (WHERE expired = 1), 0) FROM main.undo`,
       )
       .raw(),
-    addVersion: db.prepare<[version: number, time: number, author: string, bytes: number]>(
-      'INSERT INTO main.undo (version, time, author, bytes) VALUES (?, ?, ?, ?)',
-    ),
     oldest: db
       .prepare<[], Version>('SELECT version FROM undo WHERE expired = 0 ORDER BY version LIMIT 1')
       .pluck(),

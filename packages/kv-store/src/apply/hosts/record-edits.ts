@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { isRecordKind, type RecordKind } from '../../commands/registry.ts';
-import { RowInserter } from '../../files/row-inserter.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import type { Recording } from '../history/prior-values.ts';
 import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
 import { ReportTable } from './report-table.ts';
@@ -40,10 +40,7 @@ export class RecordEdits {
   constructor(db: Database.Database) {
     this.stored = new RegistryView(db);
     this.reports = new ReportTable(db);
-    this.#added = new RowInserter(
-      db,
-      'INSERT OR IGNORE INTO main.registry (kind, name, version, touched, value)',
-    );
+    this.#added = new RowInserter(db, 'registry', { replaces: true });
     this.#update = db.prepare(
       'UPDATE main.registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
     );

@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
 import type { Report, ReportCommand } from '../../commands/registry.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import { RegistryView } from './registry-view.ts';
 
 /**
@@ -9,14 +10,12 @@ import { RegistryView } from './registry-view.ts';
  */
 export class ReportTable {
   readonly #stored: RegistryView;
-  readonly #set: Database.Statement<[host: string, value: string]>;
+  readonly #set: RowInserter<[kind: 'report', host: string, version: 0, touched: 0, value: string]>;
   readonly #remove: Database.Statement<[host: string]>;
 
   constructor(db: Database.Database) {
     this.#stored = new RegistryView(db);
-    this.#set = db.prepare(
-      "INSERT OR REPLACE INTO main.registry (kind, name, version, touched, value) VALUES ('report', ?, 0, 0, ?)",
-    );
+    this.#set = new RowInserter(db, 'registry', { replaces: true });
     this.#remove = db.prepare("DELETE FROM main.registry WHERE kind = 'report' AND name = ?");
   }
 
@@ -33,7 +32,7 @@ export class ReportTable {
     const before = this.#stored.report(binding.host);
     if (before?.[part] !== undefined) return;
     const report: Report = { id: host.id, instanceId, ...before, [part]: { time, address, value } };
-    this.#set.run(binding.host, JSON.stringify(report));
+    this.#set.insert('report', binding.host, 0, 0, JSON.stringify(report));
   }
 
   /** Removes the report of a host that was removed or has another instance id. An undo must not restore the report. */

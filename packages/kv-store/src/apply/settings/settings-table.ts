@@ -4,6 +4,7 @@ import { GATEWAY_FLAGS_LEVEL } from '../../commands/feature-level.ts';
 import { GATEWAY_FLAG_SETTING } from '../../commands/registry.ts';
 import type { Setting } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../history/skipped-versions.ts';
 import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
 
@@ -19,7 +20,7 @@ export function areGatewayFlags({ settings }: SettingsCommand, featureLevel: num
 export class SettingsTable {
   readonly #get: Database.Statement<[name: string], string>;
   readonly #range: Database.Statement<[from: string, to: string], Setting>;
-  readonly #set: Database.Statement<[name: string, value: string]>;
+  readonly #set: RowInserter<Setting>;
   readonly #remove: Database.Statement<[name: string]>;
 
   constructor(db: Database.Database) {
@@ -29,7 +30,7 @@ export class SettingsTable {
         'SELECT name, value FROM settings WHERE name >= ? AND name < ? ORDER BY name',
       )
       .raw();
-    this.#set = db.prepare('INSERT OR REPLACE INTO main.settings (name, value) VALUES (?, ?)');
+    this.#set = new RowInserter(db, 'settings', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.settings WHERE name = ?');
   }
 
@@ -56,7 +57,7 @@ export class SettingsTable {
   /** An empty value removes the setting. */
   set(name: string, value: string): void {
     if (value === '') this.#remove.run(name);
-    else this.#set.run(name, value);
+    else this.#set.insert(name, value);
   }
 
   /** Applies commands in order. Returns whether any setting changed. */

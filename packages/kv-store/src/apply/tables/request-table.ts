@@ -4,6 +4,7 @@ import { isUndo, type WriteCommand } from '../../commands/command.ts';
 import { contentOf } from '../../commands/command-codec.ts';
 import { CORRECTED_TIME_LEVEL } from '../../commands/feature-level.ts';
 import { type Version, version } from '../../commands/version.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 
 /** How long idempotency keys are kept. All nodes must have the same limits, or their rows would differ. */
 export interface RequestLimits {
@@ -78,7 +79,7 @@ export class RequestTable {
     const { idempotencyKey } = write;
     // An expired request may still have the key.
     this.#bytes -= this.#statements.remove.get(idempotencyKey) ?? 0;
-    this.#statements.add.run(this.#last, idempotencyKey, digestOf(write), result.version, result.time);
+    this.#statements.rows.insert(this.#last, idempotencyKey, digestOf(write), result.version, result.time);
     this.#bytes += bytesOf(idempotencyKey.length);
     if (this.#last % trimInterval === 0) this.#trim(result.time, featureLevel);
   }
@@ -146,8 +147,9 @@ function prepareStatements(db: Database.Database) {
     remove: db
       .prepare<[key: string], number>(`DELETE FROM main.requests WHERE key = ? RETURNING ${bytes}`)
       .pluck(),
-    add: db.prepare<[number: number, key: string, digest: Buffer, version: number, time: number]>(
-      'INSERT INTO main.requests (number, key, digest, version, time) VALUES (?, ?, ?, ?, ?)',
+    rows: new RowInserter<[number: number, key: string, digest: Buffer, version: number, time: number]>(
+      db,
+      'requests',
     ),
     firstSince: db
       .prepare<[time: number], number>('SELECT number FROM requests WHERE time >= ? ORDER BY number LIMIT 1')

@@ -2,6 +2,7 @@ import type Database from 'better-sqlite3';
 import type { ContentCommand } from '../../commands/command.ts';
 import type { AccessMode, AccessRule } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import type { Recording } from '../history/prior-values.ts';
 
 export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 'deleteRules' }>;
@@ -12,13 +13,13 @@ export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 
  */
 export class RuleTable {
   readonly #get: Database.Statement<[host: string], string>;
-  readonly #set: Database.Statement<[host: string, rules: string, version: number]>;
+  readonly #set: RowInserter<[host: string, rules: string, version: number]>;
   readonly #remove: Database.Statement<[host: string]>;
   readonly #touchAll: Database.Statement<[version: number]>;
 
   constructor(db: Database.Database) {
     this.#get = db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck();
-    this.#set = db.prepare('INSERT OR REPLACE INTO main.rules (host, rules, version) VALUES (?, ?, ?)');
+    this.#set = new RowInserter(db, 'rules', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.rules WHERE host = ?');
     this.#touchAll = db.prepare('UPDATE main.rules SET version = ?');
   }
@@ -31,7 +32,7 @@ export class RuleTable {
       const after = rules === null ? undefined : encodeRules(rules);
       if (before === after) continue;
       if (after === undefined) this.#remove.run(host);
-      else this.#set.run(host, after, version);
+      else this.#set.insert(host, after, version);
       // The fourth item, 1, marks a removal.
       prior?.note(after === undefined ? ['rules', host, before ?? null, 1] : ['rules', host, before ?? null]);
       changed.push(host);

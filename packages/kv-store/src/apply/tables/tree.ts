@@ -3,7 +3,7 @@ import { combineCommands, type NetChange, type TreeCommand } from '../../command
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Leaf, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { RowInserter } from '../../files/row-inserter.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import type { PriorValues, Recording } from '../history/prior-values.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
 import { Deletions } from './deletions.ts';
@@ -18,6 +18,8 @@ interface Edit {
 }
 
 type Edits = Map<string, Edit>;
+
+type Row = [path: string, hidden: number, value: string, version: number];
 
 /** Rows whose `hidden` has changed, with the new value. */
 type HiddenChanges = readonly (readonly [path: string, hidden: 0 | 1])[];
@@ -34,8 +36,8 @@ export class Tree {
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #large: LargeEdits;
   readonly #deletions: Deletions;
-  readonly #added: RowInserter<[path: string, hidden: number, value: string, version: number]>;
-  readonly #set: RowInserter<[path: string, hidden: 0, value: string, version: number]>;
+  readonly #added: RowInserter<Row>;
+  readonly #set: RowInserter<Row>;
 
   constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
     this.#name = table;
@@ -43,10 +45,8 @@ export class Tree {
     this.#statements = prepareStatements(db, table);
     this.#large = new LargeEdits(db, table, limits);
     this.#deletions = new Deletions(db, table);
-    const insert = `INSERT OR FAIL INTO main.${table} (path, hidden, value, version)`;
-    this.#added = new RowInserter(db, insert);
-    const update = 'ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version';
-    this.#set = new RowInserter(db, insert, update);
+    this.#added = new RowInserter(db, table);
+    this.#set = new RowInserter(db, table, { replaces: true });
   }
 
   /** The number of rows below the paths that the commands clear. Infinity if their rows or bytes exceed LargeLimits. */
@@ -189,7 +189,7 @@ export class Tree {
     return { paths: [...appeared, ...newlyHidden], appeared: appeared.length };
   }
 
-  /** Whether manymore rows are removed than set. The number of set rows is limited by the size of the command. */
+  /** Whether many more rows are removed than set. The number of set rows is limited by the size of the command. */
   #removesMany({ cleared, leaves }: NetChange): boolean {
     let left = this.#limits.rows + leaves.length;
     return cleared.some((path) => {
@@ -277,9 +277,9 @@ export class Tree {
 
   #write(edits: Edits, version: Version): void {
     this.#set.discard();
-    for (const [path, { value }] of edits) {
+    for (const [path, { before = 0, value }] of edits) {
       if (value === undefined) this.#statements.remove.run(path);
-      else this.#set.add(path, 0, value, version);
+      else this.#set.add(path, before, value, version);
     }
     this.#set.flush();
   }

@@ -2,8 +2,9 @@ import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../../commands/combine-commands.ts';
 import type { Leaf, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { RowInserter } from '../checksums/row-inserter.ts';
 import { areUndoable, decodeValues } from '../history/history-changes.ts';
-import { IS_UNDOABLE } from '../history/kept-values.ts';
+import { IS_UNDOABLE, type KeptRow } from '../history/kept-values.ts';
 import { LeaseRows } from '../leases/lease-rows.ts';
 import type { LargeLimits } from '../tables/large-edits.ts';
 import { decodeRules, type RuleCommand } from '../tables/rule-table.ts';
@@ -26,7 +27,7 @@ export class Undo {
    * values are not known anymore.
    */
   withOldValues<T>(version: Version, act: () => T): T | null {
-    const { expired, verify, changes, add, removeAll } = this.#statements;
+    const { expired, verify, changes, kept, removeAll } = this.#statements;
     // The result is 1 if the values are expired or erased, 0 if `kept` has them, and undefined if only the history can
     // have them.
     const isExpired = expired.get(version);
@@ -39,7 +40,7 @@ export class Undo {
     const text = changes.get(version) ?? null;
     const values = text === null ? null : decodeValues(text);
     if (values === null || !areUndoable(values)) return null;
-    for (const [kind, name, before, removed = 0] of values) add.run(version, kind, name, removed, before);
+    for (const [kind, name, before, removed = 0] of values) kept.insert(version, kind, name, removed, before);
     const result = act();
     removeAll.run(version);
     return result;
@@ -87,9 +88,7 @@ function prepareStatements(db: Database.Database) {
     changes: db
       .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
       .pluck(),
-    add: db.prepare<[version: number, kind: string, name: string, removed: number, before: string | null]>(
-      'INSERT INTO main.kept (version, kind, name, removed, before) VALUES (?, ?, ?, ?, ?)',
-    ),
+    kept: new RowInserter<KeptRow>(db, 'kept'),
     removeAll: db.prepare<[version: number]>('DELETE FROM main.kept WHERE version = ?'),
     valuesAfter: db
       .prepare<[version: number, kind: string, after: string], [name: string, before: string | null]>(
