@@ -85,7 +85,7 @@ export function advance(before: Position, entry: Entry, updates: Effect['updates
  * Gets the hash as a string: a Buffer from `hash` needs memory outside the heap, whose allocation costs as much as
  * hashing.
  */
-function sha256(bytes: Uint8Array): Buffer {
+export function sha256(bytes: Uint8Array | string): Buffer {
   return Buffer.from(hash('sha256', bytes, 'binary'), 'latin1');
 }
 

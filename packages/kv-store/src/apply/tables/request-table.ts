@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
 import type Database from 'better-sqlite3';
 import { isUndo, type WriteCommand } from '../../commands/command.ts';
 import { contentOf } from '../../commands/command-codec.ts';
 import { CORRECTED_TIME_LEVEL } from '../../commands/feature-level.ts';
 import { type Version, version } from '../../commands/version.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
+import { sha256 } from './position.ts';
 
 /** How long idempotency keys are kept. All nodes must have the same limits, or their rows would differ. */
 export interface RequestLimits {
@@ -78,7 +78,7 @@ export class RequestTable {
     this.#last += 1;
     const { idempotencyKey } = write;
     // An expired request may still have the key.
-    this.#bytes -= this.#statements.remove.get(idempotencyKey) ?? 0;
+    this.#bytes -= this.#statements.remove.run(idempotencyKey).changes * bytesOf(idempotencyKey.length);
     this.#statements.rows.insert(this.#last, idempotencyKey, digestOf(write), result.version, result.time);
     this.#bytes += bytesOf(idempotencyKey.length);
     if (this.#last % trimInterval === 0) this.#trim(result.time, featureLevel);
@@ -107,9 +107,9 @@ export class RequestTable {
    */
   #trim(time: number, featureLevel: number): void {
     const { maxAgeMs, maxRequests } = this.#limits;
-    const firstYoungEnough = this.#statements.firstSince.get(time - maxAgeMs) ?? 0;
     const firstSpare = this.#last + 1 - (featureLevel >= CORRECTED_TIME_LEVEL ? spareRequests : 0);
-    const first = Math.max(Math.min(firstYoungEnough, firstSpare), this.#last - maxRequests + trimInterval);
+    const firstKept = this.#statements.firstSince.get(time - maxAgeMs, firstSpare) ?? firstSpare;
+    const first = Math.max(firstKept, this.#last - maxRequests + trimInterval);
     this.#bytes -= this.#statements.bytes.get(first) ?? 0;
     this.#statements.removeBefore.run(first);
   }
@@ -127,9 +127,7 @@ function digestOf(write: WriteCommand): Buffer {
   const operations = isUndo(write.operations)
     ? write.operations
     : write.operations.filter(({ type }) => type !== 'initSettings');
-  return createHash('sha256')
-    .update(JSON.stringify(contentOf({ ...write, operations })))
-    .digest();
+  return sha256(JSON.stringify(contentOf({ ...write, operations })));
 }
 
 function prepareStatements(db: Database.Database) {
@@ -144,15 +142,15 @@ function prepareStatements(db: Database.Database) {
     find: db.prepare<[key: string], RequestRow>(
       'SELECT number, digest, version, time FROM requests WHERE key = ?',
     ),
-    remove: db
-      .prepare<[key: string], number>(`DELETE FROM main.requests WHERE key = ? RETURNING ${bytes}`)
-      .pluck(),
+    remove: db.prepare<[key: string]>('DELETE FROM main.requests WHERE key = ?'),
     rows: new RowInserter<[number: number, key: string, digest: Buffer, version: number, time: number]>(
       db,
       'requests',
     ),
     firstSince: db
-      .prepare<[time: number], number>('SELECT number FROM requests WHERE time >= ? ORDER BY number LIMIT 1')
+      .prepare<[time: number, before: number], number>(
+        'SELECT number FROM requests WHERE time >= ? AND number < ? ORDER BY number LIMIT 1',
+      )
       .pluck(),
     laterBefore: db.prepare<[number: number, time: number]>(
       'SELECT 1 FROM requests WHERE number > ? AND time < ? LIMIT 1',
