@@ -48,8 +48,8 @@ const LOCAL = { applies: 0, barriers: 0, proposals: 0 };
 test('a small write', async () => {
   const { node, expectCosts } = await fleet();
   const write = (value: string) => () => node.write('PUT', '/v1/data/app/release', value);
-  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 13 });
-  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 10 });
+  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 11 });
+  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 8 });
 });
 
 test('a registration with 12 values', async () => {

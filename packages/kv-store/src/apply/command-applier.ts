@@ -116,7 +116,7 @@ export class CommandApplier {
     this.#registryUndo = new RegistryUndo(db, this.#clients);
     this.#conflicts = new UndoConflicts(db, this.#registryUndo);
     this.#preconditions = new Preconditions(db);
-    this.#strict = new StrictWrites(db);
+    this.#strict = new StrictWrites(db, this.#trees.data);
     this.#leases = new LeaseEdits(db);
     this.#size = new CommandSize({
       trees: this.#trees,
@@ -368,9 +368,11 @@ export class CommandApplier {
         hosts === null
           ? operations
           : new HostPlan(hosts, this.#settings, before.featureLevel).expand(operations, write);
-      return 'cause' in plan
-        ? refused(plan)
-        : makeVersion((recording) => this.#execute([...removals, ...plan], recording, hosts !== null));
+      if ('cause' in plan) return refused(plan);
+      const isStrict = changesOnlyData && write.isStrict === true;
+      return makeVersion(({ version, prior, notesDeletions = false }) =>
+        this.#execute([...removals, ...plan], { version, prior, notesDeletions, isStrict }, hosts !== null),
+      );
     }
     const [undo] = operations;
     const effect = this.#undo.withOldValues(undo.version, () => {

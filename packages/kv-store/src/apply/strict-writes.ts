@@ -4,6 +4,7 @@ import type { ContentCommand } from '../commands/command.ts';
 import { joinPath, listMayReplace, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { HostConflict } from '../commands/registry.ts';
 import type { Leaf } from '../commands/state-content.ts';
+import type { Tree } from './tables/tree.ts';
 
 /**
  * Checks a strict write against the shape of the data. Such a write replaces the values that its leaves would hide. It is
@@ -13,11 +14,13 @@ import type { Leaf } from '../commands/state-content.ts';
  * The checks use the net result of the write, so one of its operations can remove what is in the way of another.
  */
 export class StrictWrites {
+  readonly #tree: Tree;
   readonly #pathsBetween: Database.Statement<[from: string, to: string], string>;
   readonly #anyBetween: Database.Statement<[from: string, to: string]>;
   readonly #row: Database.Statement<[path: string]>;
 
-  constructor(db: Database.Database) {
+  constructor(db: Database.Database, tree: Tree) {
+    this.#tree = tree;
     const between = 'SELECT path FROM data WHERE path >= ? AND path < ?';
     this.#pathsBetween = db.prepare<[string, string], string>(between).pluck();
     this.#anyBetween = db.prepare<[string, string]>(`${between} LIMIT 1`).pluck();
@@ -28,6 +31,8 @@ export class StrictWrites {
   plan(operations: readonly ContentCommand[]): HostConflict | TreeCommand[] {
     const commands = operations.filter((one): one is TreeCommand => 'tree' in one && one.tree === 'data');
     const net = combineCommands(commands);
+    const [only, second] = net.leaves;
+    if (only && !second && net.cleared.length === 0 && this.#tree.overwrites(only)) return [];
     const { branches, covered } = this.#branchesAbove(net.leaves);
     const lists = commands.flatMap((one) => (isForLists(one) ? one.paths : []));
     if (lists.length > 0) {

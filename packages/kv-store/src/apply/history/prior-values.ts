@@ -19,6 +19,8 @@ export interface Recording {
   readonly prior: PriorValues | null;
   /** Whether removed rows are noted for the conditions on branches: see `Deletions`. */
   readonly notesDeletions?: boolean;
+  /** Whether `StrictWrites` has planned all commands, so that setting their leaves hides no value. */
+  readonly isStrict?: boolean;
 }
 
 /**

@@ -38,6 +38,8 @@ export class Tree {
   readonly #deletions: Deletions;
   readonly #added: RowInserter<Row>;
   readonly #set: RowInserter<Row>;
+  /** What `overwrites` has read, so that the following `apply` need not read it again. */
+  #compared: { readonly leaf: Leaf; readonly row: ComparedRow | undefined } | null = null;
 
   constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
     this.#name = table;
@@ -63,6 +65,12 @@ export class Tree {
     return rows;
   }
 
+  /** Whether the path of a leaf has a value that is not hidden. Call it only in the write that then sets this leaf. */
+  overwrites(leaf: Leaf): boolean {
+    this.#compared = { leaf, row: this.#statements.compare.get(leaf[1], leaf[0]) };
+    return this.#compared.row?.[0] === 0;
+  }
+
   /**
    * Applies commands in order, as one change: a row that ends up with its old value is not written. Returns null
    * if nothing has changed. There are three cases: leaves that only fill empty branches (`#addBranches`), a very large
@@ -83,6 +91,7 @@ export class Tree {
     if (clearsOnly) for (const path of netChange.cleared) this.#removeWithBelow(path);
     else this.#write(edits, version);
     if (removesAny && recording.notesDeletions) this.#recordDeletions(edits, new Set(), version);
+    if (recording.isStrict && !removesAny) return this.#refreshEdited(edits, new Set(), version);
     const toRecheck = clearsOnly ? this.#nearestAbove(netChange.cleared) : this.#findRowsToRecheck(edits);
     return this.#refreshEdited(edits, toRecheck, version);
   }
@@ -231,9 +240,11 @@ export class Tree {
     return edits;
   }
 
-  #planSet(edits: Edits, [path, value]: Leaf, prior: PriorValues | null): void {
-    const { compare, compareOnly } = this.#statements;
-    const row = (prior?.takesValues ? compare : compareOnly).get(value, path);
+  #planSet(edits: Edits, leaf: Leaf, prior: PriorValues | null): void {
+    const [path, value] = leaf;
+    const statement = prior?.takesValues ? this.#statements.compare : this.#statements.compareOnly;
+    const row = this.#compared?.leaf === leaf ? this.#compared.row : statement.get(value, path);
+    this.#compared = null;
     if (row !== undefined && row[1] === null) {
       edits.delete(path);
       return;
