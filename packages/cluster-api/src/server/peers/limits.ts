@@ -9,7 +9,7 @@ export interface PeerLimits {
    * Responses to the peer's calls may use the same amount again. An empty queue accepts a frame of any size.
    */
   readonly maxQueuedBytes: number;
-  /** Maximum number of open calls (requests that await a response) on one connection, in each direction. */
+  /** Maximum number of calls (requests that await a response) that this node executes for one connection at once. */
   readonly maxCallsPerLink: number;
   /** Time limit for opening a connection, until the response to the Upgrade. */
   readonly dialTimeoutMs: number;

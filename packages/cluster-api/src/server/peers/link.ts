@@ -139,10 +139,9 @@ export class PeerLink {
 
   /** Forwards a write or a membership change to the peer, which should be the leader. */
   call(call: Call, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
-    const { maxCallsPerLink, maxFrameBytes } = this.#options.limits;
+    const { maxFrameBytes } = this.#options.limits;
     if (!this.#canSend())
       return refused({ type: 'noLink', message: this.#closeReason ?? 'the link is closing' });
-    if (this.#calls.size >= maxCallsPerLink) return refused({ type: 'overloaded' });
     const { id, outcome } = this.#calls.expect(timeoutMs);
     const frame: PeerFrame = { type: 'call', id, call };
     const bytes = encodeFrame(frame);

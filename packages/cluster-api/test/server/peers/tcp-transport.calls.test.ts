@@ -115,19 +115,13 @@ test('a node that is removed meanwhile still gets its answer', async () => {
   expect(await outcome).toEqual(DONE);
 });
 
-test('calls above the limit are refused, by either end', async () => {
-  const [one, two] = await linkedPair(never, { maxCallsPerLink: 2 });
+test('calls above the limit are refused by the called node', async () => {
+  const [one] = await linkedPair(never, { maxCallsPerLink: 2 });
   for (const _ of [1, 2]) void one.transport.call(nodeId(2), CALL, LONG_MS);
   expect(await one.transport.call(nodeId(2), CALL, LONG_MS)).toEqual({
     type: 'refused',
     error: { type: 'overloaded' },
   });
-  // A caller with a higher limit reaches the limit of the called node.
-  const three = await TestPeer.start({ node: 3 });
-  three.know(two);
-  await three.linked(2, 'dialled');
-  const outcomes = [1, 2, 3].map(() => three.transport.call(nodeId(2), CALL, LONG_MS));
-  expect(await outcomes[2]).toEqual({ type: 'refused', error: { type: 'overloaded' } });
 });
 
 test('a command above the maximum frame size is refused before it is sent', async () => {

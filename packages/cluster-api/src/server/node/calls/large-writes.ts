@@ -17,18 +17,11 @@ export interface LargeWritesOptions {
 interface Attempt {
   readonly digest: string;
   readonly outcome: Promise<CallOutcome>;
-  /** The number of requests that wait for the outcome. */
-  waiting: number;
   expiresAt: number;
 }
 
 /** How long an outcome that no client has received is kept for a retry. */
 const KEEP_OUTCOME_MS = 60_000;
-/**
- * Maximum number of waiting requests per idempotency key. Each holds its command in memory, so further retries are
- * refused as `overloaded`.
- */
-export const MAX_WAITING = 8;
 
 const TIMED_OUT: CallOutcome = { type: 'unknown', message: TOO_LATE };
 
@@ -38,6 +31,7 @@ const TIMED_OUT: CallOutcome = { type: 'unknown', message: TOO_LATE };
  *
  * So a node has at most one attempt in progress for each idempotency key. A retry waits for that attempt, and then gets
  * its result from the local state. This only saves traffic: it is still the state machine that applies a key once.
+ * Waiting retries need no limit here: each is charged to the memory for request bodies on the node that received it.
  */
 export class LargeWrites {
   readonly #options: LargeWritesOptions;
@@ -70,10 +64,7 @@ export class LargeWrites {
       if (replayed !== null) return replayed;
       const isRetry = this.#attempts.has(key);
       const attempt = this.#attempts.get(key) ?? this.#track(key, digest, send());
-      if (attempt.waiting >= MAX_WAITING) return { type: 'refused', error: { type: 'overloaded' } };
-      attempt.waiting += 1;
       const outcome = await inTime(attempt.outcome);
-      attempt.waiting -= 1;
       if (outcome === TIMED_OUT) return outcome;
       if (this.#attempts.get(key) === attempt) this.#attempts.delete(key);
       if (!isRetry || (attempt.digest === digest && isRejection(outcome))) return outcome;
@@ -99,7 +90,7 @@ export class LargeWrites {
     const outcome = sent.finally(() => {
       attempt.expiresAt = this.#options.runtime.now() + KEEP_OUTCOME_MS;
     });
-    const attempt: Attempt = { digest, outcome, waiting: 0, expiresAt: Number.POSITIVE_INFINITY };
+    const attempt: Attempt = { digest, outcome, expiresAt: Number.POSITIVE_INFINITY };
     this.#attempts.set(key, attempt);
     return attempt;
   }

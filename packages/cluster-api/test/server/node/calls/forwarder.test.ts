@@ -6,7 +6,6 @@ import { Random } from '@metad/raft-core/simulation';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/effort.ts';
 import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
-import { MAX_WAITING } from '../../../../src/server/node/calls/large-writes.ts';
 import { LeaderCalls } from '../../../../src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../../src/server/node/calls/state-quota.ts';
 import { LARGE_COMMAND_BYTES } from '../../../../src/server/node/consensus/large-commands.ts';
@@ -366,16 +365,10 @@ describe('retries of a large write', () => {
     expect(resultOf(await outcome)).toBe('applied');
   });
 
-  test('are refused if too many wait at once', async () => {
+  test('all get the result if many wait at once', async () => {
     const router = routerOf((await form()).leader, countingLink());
-    const outcomes = await Promise.all(
-      Array.from({ length: MAX_WAITING + 1 }, () => router.execute(large())),
-    );
-    expect(outcomes.map(resultOf)).toEqual([
-      'applied',
-      ...Array(MAX_WAITING - 1).fill('repeated'),
-      { type: 'refused', error: { type: 'overloaded' } },
-    ]);
+    const outcomes = await Promise.all(Array.from({ length: 12 }, () => router.execute(large())));
+    expect(outcomes.map(resultOf)).toEqual(['applied', ...Array(11).fill('repeated')]);
   });
 
   test('are separate writes if they have no key', async () => {
