@@ -50,6 +50,9 @@ test('a small write', async () => {
   const write = (value: string) => () => node.write('PUT', '/v1/data/app/release', value);
   await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 11 });
   await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 8 });
+  const executed = recordStatements();
+  await write('again')();
+  expect(executed.filter(({ isReader }) => isReader)).toEqual([]);
 });
 
 test('a registration with 12 values', async () => {

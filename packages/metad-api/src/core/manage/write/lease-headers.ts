@@ -55,7 +55,7 @@ export function readWriteLease(
 /** Returns the reason why the sender cannot acquire or use this lease now, or null. */
 export function findLeaseProblem(name: string, identity: Identity, { feed }: ManageParts): Problem | null {
   if (!isLeaseName(name)) return BAD_LEASE_NAME;
-  const hasLeases = feed.read((view) => view.featureLevel()) >= LEASES_LEVEL;
+  const hasLeases = feed.hasLevel(LEASES_LEVEL);
   return findLack(identity, { scopes: ['write'], path: name }) ?? (hasLeases ? null : NO_LEASES);
 }
 

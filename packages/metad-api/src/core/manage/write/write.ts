@@ -158,8 +158,7 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   if (reviewed.type === 'problem') return reviewed.problem;
 
   // 4. Build one command, and replicate or preview it.
-  const isStrict =
-    !isUndo(operations) && parts.feed.read((view) => view.featureLevel()) >= STRICT_WRITES_LEVEL;
+  const isStrict = !isUndo(operations) && parts.feed.hasLevel(STRICT_WRITES_LEVEL);
   const command = writeOf(
     isStrict ? reviewed.value.operations : withoutListRemovals(reviewed.value.operations),
     {
