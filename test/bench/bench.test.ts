@@ -20,6 +20,7 @@ const TABLES = {
     'durable writes',
     'POST /write, to the leader',
     'the leader during PUT /v1/data: mean, ms',
+    'CPU µs of each thread for one request',
     'times bare Node',
   ],
   register: ['registrations', 'PUT /v1/hosts/NAME', 'CPU ms'],

@@ -5,13 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const IDLE_WINDOW_MS = 25;
 const IDLE_SHARE = 0.1;
 
-/** The CPU time of all threads of a process. The clock ticks of `cpuSeconds` are too coarse for a few milliseconds. */
+/** The CPU time of the threads of a process. The clock ticks of `cpuSeconds` are too coarse for a few milliseconds. */
 export class CpuClock {
   readonly #tasks: string;
+  readonly #names: RegExp | undefined;
   /** Keeps the last reading of a thread that has ended, so that the total never falls. */
   readonly #nanoseconds = new Map<string, number>();
 
-  constructor({ pid }: Pick<ChildProcess, 'pid'>) {
+  /** `names` selects threads by their name. Default: all threads. */
+  constructor({ pid }: Pick<ChildProcess, 'pid'>, names?: RegExp) {
+    this.#names = names;
     this.#tasks = `/proc/${pid}/task`;
   }
 
@@ -34,6 +37,7 @@ export class CpuClock {
   #read(file: string): [thread: string, text: string][] {
     return readdirSync(this.#tasks).flatMap((thread): [string, string][] => {
       try {
+        if (this.#names?.test(readFileSync(`${this.#tasks}/${thread}/comm`, 'utf8')) === false) return [];
         return [[thread, readFileSync(`${this.#tasks}/${thread}/${file}`, 'utf8')]];
       } catch (error) {
         const hasEnded = ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');

@@ -97,7 +97,7 @@ export async function startBareLogs(dir) {
     followers.map(({ port }) => port),
   );
   const stop = () => Promise.all([leader, ...followers].map((one) => one.stop()));
-  return { port: leader.port, stop };
+  return { port: leader.port, children: [leader, ...followers].map(({ child }) => child), stop };
 }
 
 /** Starts a server that prints its port. */

@@ -5,6 +5,7 @@ import { metricsOf, startCluster } from '../cluster.mjs';
 import { etcdVersion, startEtcd } from '../etcd.mjs';
 import { runJob, startBareLogs } from '../processes.mjs';
 import { digits, printRates, printTable } from '../report.mjs';
+import { ThreadTimes } from '../thread-times.ts';
 
 const CONNECTIONS = [1, 16, 64, 256];
 const VALUE = 'v'.repeat(90);
@@ -62,10 +63,15 @@ export async function measureWrites({ dir, seconds, passes, scale }) {
 
   const everywhere = cluster.nodes.map((node) => node.cluster);
   const stages = new StageTimes(leader);
+  const threads = new ThreadTimes();
+  const nodes = [leader.child, cluster.nodes.map(({ child }) => child)];
+  const servers = { [BARE]: [bare.children[0], bare.children], [ETCD]: [etcd?.leader.child, etcd?.children] };
+  const timedCell = (name, connections) =>
+    threads.watch(cell(name, connections), ...(servers[name] ?? nodes));
   const rows = await measure(
     [
       { name: SYNC, connections: 1, run: () => runJob('bare-sqlite.mjs', { dir, seconds, value: VALUE }) },
-      ...CONNECTIONS.flatMap((connections) => ways.map((name) => cell(name, connections))).map((one) =>
+      ...CONNECTIONS.flatMap((connections) => ways.map((name) => timedCell(name, connections))).map((one) =>
         one.name === MANAGE ? stages.watch(one) : one,
       ),
       loadCell({
@@ -89,6 +95,7 @@ export async function measureWrites({ dir, seconds, passes, scale }) {
     () => sync.perSecond,
   );
   stages.print();
+  threads.print();
   printTimes('bare Node', BARE, rows);
   if (etcd) printTimes('etcd', ETCD, rows);
 }
