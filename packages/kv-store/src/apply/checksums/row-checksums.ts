@@ -36,11 +36,13 @@ function mix(sum: number, word: number): number {
 
 export function defineFunctions(db: Database.Database): void {
   db.function('row_checksum', { varargs: true }, (...columns) => checksumOf(columns));
-  db.function('verify_row', { varargs: true }, (checksum, ...columns) => {
-    // The checksum is NULL until the migration reaches the row.
-    if (checksum === null || checksum === checksumOf(columns)) return 1;
-    throw damagedError(db.name, 'a row does not match its checksum');
-  });
+  db.function('verify_row', { varargs: true }, (checksum, ...columns) => verifyRow(db, checksum, columns));
+}
+
+/** The checksum is missing below `ROW_CHECKSUMS_LEVEL`, and NULL until the migration reaches the row. */
+export function verifyRow(db: Database.Database, checksum: unknown, columns: readonly unknown[]): 1 {
+  if (checksum == null || checksum === checksumOf(columns)) return 1;
+  throw damagedError(db.name, 'a row does not match its checksum');
 }
 
 export function createView(db: Database.Database, { name, key, columns }: ChecksummedTable): void {

@@ -3,6 +3,7 @@ import { combineCommands, type NetChange, type TreeCommand } from '../../command
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Leaf, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { verifyRow } from '../checksums/row-checksums.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
 import type { PriorValues, Recording } from '../history/prior-values.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
@@ -39,7 +40,7 @@ export class Tree {
   readonly #added: RowInserter<Row>;
   readonly #set: RowInserter<Row>;
   /** What `overwrites` has read, so that the following `apply` need not read it again. */
-  #compared: { readonly leaf: Leaf; readonly row: ComparedRow | undefined } | null = null;
+  #lastRead: { readonly leaf: Leaf; readonly row: Row | undefined } | null = null;
 
   constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
     this.#name = table;
@@ -67,8 +68,8 @@ export class Tree {
 
   /** Whether the path of a leaf has a value that is not hidden. Call it only in the write that then sets this leaf. */
   overwrites(leaf: Leaf): boolean {
-    this.#compared = { leaf, row: this.#statements.compare.get(leaf[1], leaf[0]) };
-    return this.#compared.row?.[0] === 0;
+    this.#lastRead = { leaf, row: this.#rowAt(leaf[0]) };
+    return this.#lastRead.row?.[1] === 0;
   }
 
   /**
@@ -242,15 +243,22 @@ export class Tree {
 
   #planSet(edits: Edits, leaf: Leaf, prior: PriorValues | null): void {
     const [path, value] = leaf;
-    const statement = prior?.takesValues ? this.#statements.compare : this.#statements.compareOnly;
-    const row = this.#compared?.leaf === leaf ? this.#compared.row : statement.get(value, path);
-    this.#compared = null;
-    if (row !== undefined && row[1] === null) {
+    const row = this.#lastRead?.leaf === leaf ? this.#lastRead.row : this.#rowAt(path);
+    this.#lastRead = null;
+    if (row?.[2] === value) {
       edits.delete(path);
       return;
     }
-    edits.set(path, { before: row?.[0], value });
-    prior?.note([this.#name, path, row === undefined ? null : row[1]]);
+    edits.set(path, { before: row?.[1], value });
+    prior?.note([this.#name, path, row?.[2] ?? null]);
+  }
+
+  /** Verifies the row here, because the view would pass a second copy of its value to JavaScript. */
+  #rowAt(path: string): Row | undefined {
+    const { row: statement } = this.#statements;
+    const row = statement.get(path);
+    if (row !== undefined) verifyRow(statement.database, row.at(4), row.slice(0, 4));
+    return row;
   }
 
   #planRemoval(edits: Edits, path: string): void {
@@ -370,24 +378,12 @@ export class Tree {
   }
 }
 
-/** `otherValue` is null if the row has the given value. */
-type ComparedRow = [hidden: 0 | 1, otherValue: string | null];
-
 function prepareStatements(db: Database.Database, table: TreeName) {
   return {
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
-    compare: db
-      .prepare<[value: string, path: string], ComparedRow>(
-        `SELECT hidden, nullif(value, ?) FROM ${table} WHERE path = ?`,
-      )
-      .raw(),
-    // Does not return the value, which may be long.
-    compareOnly: db
-      .prepare<[value: string, path: string], ComparedRow>(
-        `SELECT hidden, iif(value = ?, NULL, '') FROM ${table} WHERE path = ?`,
-      )
-      .raw(),
+    // The checksum follows the columns of a `Row`, if the table has checksums.
+    row: db.prepare<[path: string], Row>(`SELECT * FROM main.${table} WHERE path = ?`).raw(),
     rowsBetween: db.prepare<[from: string, to: string], { readonly path: string; readonly hidden: 0 | 1 }>(
       `SELECT path, hidden FROM ${table} WHERE path >= ? AND path < ?`,
     ),
