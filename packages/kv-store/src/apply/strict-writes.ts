@@ -16,15 +16,11 @@ import type { Tree } from './tables/tree.ts';
 export class StrictWrites {
   readonly #tree: Tree;
   readonly #pathsBetween: Database.Statement<[from: string, to: string], string>;
-  readonly #anyBetween: Database.Statement<[from: string, to: string]>;
-  readonly #row: Database.Statement<[path: string]>;
 
   constructor(db: Database.Database, tree: Tree) {
     this.#tree = tree;
     const between = 'SELECT path FROM data WHERE path >= ? AND path < ?';
     this.#pathsBetween = db.prepare<[string, string], string>(between).pluck();
-    this.#anyBetween = db.prepare<[string, string]>(`${between} LIMIT 1`).pluck();
-    this.#row = db.prepare<[string]>('SELECT 1 FROM data WHERE path = ?').pluck();
   }
 
   /** Returns a conflict, or the commands that remove the values which the operations would hide. Changes no row. */
@@ -62,17 +58,12 @@ export class StrictWrites {
     for (const [leaf] of leaves) {
       let isBranch = false;
       for (let up = parentOf(leaf); up !== null && !branches.has(up); up = parentOf(up)) {
-        isBranch ||= this.#isBranch(up);
+        isBranch ||= this.#tree.hasRowsBelow(up) === 1;
         branches.set(up, isBranch);
-        if (!isBranch && this.#row.get(up) !== undefined) covered.push(up);
+        if (!isBranch && this.#tree.hasRow(up)) covered.push(up);
       }
     }
     return { branches, covered };
-  }
-
-  #isBranch(path: string): boolean {
-    const { from, to } = rangeBelow(path);
-    return this.#anyBetween.get(from, to) !== undefined;
   }
 
   #namesIn(branch: string, isRemoved: (path: string) => boolean): Set<string> {
@@ -83,7 +74,7 @@ export class StrictWrites {
 
   #hasBelow(branch: string, test: (path: string) => boolean): boolean {
     // Most paths have no rows below them, and an iterator costs more than this query.
-    if (!this.#isBranch(branch)) return false;
+    if (!this.#tree.hasRowsBelow(branch)) return false;
     const { from, to } = rangeBelow(branch);
     for (const path of this.#pathsBetween.iterate(from, to)) if (test(path)) return true;
     return false;

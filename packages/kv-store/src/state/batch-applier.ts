@@ -7,11 +7,9 @@ import {
   advance,
   type Effect,
   encodePosition,
-  encodeProgress,
   type Position,
   type PositionRow,
   SAVE_POSITION,
-  SAVE_PROGRESS,
 } from '../apply/tables/position.ts';
 import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
@@ -34,7 +32,6 @@ export class BatchApplier {
   readonly #limits: StateLimits;
   readonly #pausesAtComparison: () => boolean;
   readonly #savePosition: Database.Statement<PositionRow>;
-  readonly #saveProgress: Database.Statement<(number | Buffer)[]>;
   readonly #applyAll: Database.Transaction<
     (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
   >;
@@ -53,7 +50,6 @@ export class BatchApplier {
     this.#checksums = new ChecksumWriter(db);
     this.#commands = new CommandApplier(db, limits);
     this.#savePosition = db.prepare(SAVE_POSITION);
-    this.#saveProgress = db.prepare(SAVE_PROGRESS);
     this.#applyAll = db.transaction((entries, stopsAtLarge) =>
       this.#checksums.track(() => this.#applyRows(entries, stopsAtLarge)),
     );
@@ -125,9 +121,7 @@ export class BatchApplier {
       position = advance(position, entry, effect.updates);
     }
     if (this.#isSealed) this.#db.exec(DROP_SEAL);
-    if (position.membership === this.#position.membership)
-      this.#saveProgress.run(...encodeProgress(position));
-    else this.#savePosition.run(...encodePosition(position));
+    this.#savePosition.run(...encodePosition(position, this.#position));
     if (position.featureLevel >= ROW_CHECKSUMS_LEVEL && !this.#checksums.isEnabled) this.#checksums.enable();
     const { applied } = position;
     const batch = { applied, version: position.version, changes, ...(owners.length > 0 && { owners }) };

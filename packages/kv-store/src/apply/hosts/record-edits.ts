@@ -31,9 +31,6 @@ export class RecordEdits {
   /** Indexed by kind and then by name, because a combined key would have to be copied and hashed for each lookup. */
   readonly #byName = new Map<RowKind, Map<string, Edit>>();
   readonly #added: RowInserter<[kind: string, name: string, version: number, touched: number, value: string]>;
-  readonly #update: Database.Statement<
-    [version: number, touched: number, value: string, kind: string, name: string]
-  >;
   readonly #remove: Database.Statement<[kind: string, name: string]>;
   readonly #touch: Database.Statement<[version: number, kind: string, name: string]>;
 
@@ -41,9 +38,6 @@ export class RecordEdits {
     this.stored = new RegistryView(db);
     this.reports = new ReportTable(db);
     this.#added = new RowInserter(db, 'registry', { replaces: true });
-    this.#update = db.prepare(
-      'UPDATE main.registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
-    );
     this.#remove = db.prepare('DELETE FROM main.registry WHERE kind = ? AND name = ?');
     this.#touch = db.prepare('UPDATE main.registry SET touched = ? WHERE kind = ? AND name = ?');
   }
@@ -98,7 +92,7 @@ export class RecordEdits {
         if (isTouched) this.#touch.run(version, kind, name);
       } else if (value === null) this.#remove.run(kind, name);
       else if (stored === null) this.#added.add(kind, name, version, version, value);
-      else this.#update.run(version, version, value, kind, name);
+      else this.#added.insert(kind, name, version, version, value);
       if (kind === 'host' && stored !== null && value !== stored) this.reports.dropOutdated(name);
     }
     this.#added.flush();

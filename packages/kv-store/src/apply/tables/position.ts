@@ -117,35 +117,17 @@ export const READ_POSITION = `SELECT applied_term, applied_leader, applied_index
 export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_index, version, digest,
   membership_term, membership_leader, membership_index, membership, 1, 0, 0, 0 FROM state`;
 
+/** An empty text keeps the stored membership. */
 export const SAVE_POSITION = `UPDATE main.state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
-  digest = ?, membership_term = ?, membership_leader = ?, membership_index = ?, membership = ?,
-  feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
+  digest = ?, membership_term = ?, membership_leader = ?, membership_index = ?,
+  membership = ifnull(nullif(?, ''), membership), feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
 
-/**
- * Saves a position without its membership, if that is unchanged. With many learners, the membership is most of the row.
- */
-export const SAVE_PROGRESS = `UPDATE main.state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
-  digest = ?, feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
-
-export function encodeProgress(position: Position): (number | Buffer)[] {
-  const { applied, version, digest, featureLevel, time, versionFloor, historyStart } = position;
-  return [
-    applied.term,
-    applied.leader,
-    applied.index,
-    version,
-    digest,
-    featureLevel,
-    time,
-    versionFloor,
-    historyStart,
-  ];
-}
-
-export function encodePosition(position: Position): PositionRow {
+/** Omits the membership if it is that of the `stored` position, because with many learners it is most of the row. */
+export function encodePosition(position: Position, stored?: Position): PositionRow {
   const { applied, version, digest, membership, featureLevel, time, versionFloor, historyStart } = position;
   const { logId } = membership;
-  const text = JSON.stringify(encodeMembership(membership.membership));
+  const text =
+    membership === stored?.membership ? '' : JSON.stringify(encodeMembership(membership.membership));
   return [
     ...([applied.term, applied.leader, applied.index, version, digest] as const),
     ...([logId.term, logId.leader, logId.index, text] as const),

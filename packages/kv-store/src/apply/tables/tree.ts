@@ -113,7 +113,7 @@ export class Tree {
     const restored = this.#large.putBack(removedBy);
     const nearbyPaths = [area, ...present.keys(), ...restored.hidden];
     const toRecheck = this.#nearestAbove(nearbyPaths);
-    for (const path of nearbyPaths) if (this.#statements.hidden.get(path) !== undefined) toRecheck.add(path);
+    for (const path of nearbyPaths) if (this.hasRow(path)) toRecheck.add(path);
     const hiddenChanges = this.#refreshHidden(toRecheck, version);
     // Restored rows have their old versions. But the undo of an older version checks only newer mappings for whether
     // they would expose its data. So all mappings get this version.
@@ -282,7 +282,7 @@ export class Tree {
     for (const [path, { value }] of edits) {
       if (!prior.takesNames) return;
       if (value !== undefined) continue;
-      const before = prior.takesValues ? this.#statements.value.get(path) : undefined;
+      const before = prior.takesValues ? this.#rowAt(path)?.[2] : undefined;
       prior.note([this.#name, path, before ?? null, 1]);
     }
   }
@@ -314,7 +314,7 @@ export class Tree {
     const appeared: string[] = [];
     const shownBefore: string[] = [];
     for (const [path, { before, value }] of edits) {
-      const hidden = toRecheck.delete(path) ? this.#hasRowsBelow(path) : (before ?? 0);
+      const hidden = toRecheck.delete(path) ? this.hasRowsBelow(path) : (before ?? 0);
       if (value !== undefined && hidden !== (before ?? 0))
         this.#statements.setHidden.run(hidden, version, path);
       if (before === 0) shownBefore.push(path);
@@ -329,7 +329,7 @@ export class Tree {
   #refreshHidden(paths: ReadonlySet<string>, version: Version): HiddenChanges {
     const hiddenChanges: [string, 0 | 1][] = [];
     for (const path of paths) {
-      const hidden = this.#hasRowsBelow(path);
+      const hidden = this.hasRowsBelow(path);
       if (this.#statements.hidden.get(path) === hidden) continue;
       this.#statements.setHidden.run(hidden, version, path);
       hiddenChanges.push([path, hidden]);
@@ -365,14 +365,18 @@ export class Tree {
     for (let above = parentOf(path); above !== null && above !== ROOT; above = parentOf(above)) {
       if (walked.has(above)) return;
       walked.add(above);
-      if (this.#statements.hidden.get(above) !== undefined) {
+      if (this.hasRow(above)) {
         found.add(above);
         return;
       }
     }
   }
 
-  #hasRowsBelow(path: string): 0 | 1 {
+  hasRow(path: string): boolean {
+    return this.#statements.hidden.get(path) !== undefined;
+  }
+
+  hasRowsBelow(path: string): 0 | 1 {
     const { from, to } = rangeBelow(path);
     return this.#statements.anyBetween.get(from, to) === undefined ? 0 : 1;
   }
@@ -381,7 +385,6 @@ export class Tree {
 function prepareStatements(db: Database.Database, table: TreeName) {
   return {
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
-    value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
     // The checksum follows the columns of a `Row`, if the table has checksums.
     row: db.prepare<[path: string], Row>(`SELECT * FROM main.${table} WHERE path = ?`).raw(),
     rowsBetween: db.prepare<[from: string, to: string], { readonly path: string; readonly hidden: 0 | 1 }>(
