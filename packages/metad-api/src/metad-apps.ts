@@ -351,7 +351,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     patchCounts: () => core.patches.counts,
     sweepCaches() {
       reader.sweep();
-      entitlements.sweep((version) => feed.covers(version));
+      entitlements.sweep();
     },
     readsWithoutToken: () => sessions.readsWithoutToken,
     waiters: held,

@@ -1,9 +1,7 @@
-import { version } from '@metad/kv-store';
 import { KEPT_LIMITS } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
 import { DEFAULT_METAD_SETTINGS } from '../src/core/settings.ts';
-import { EntitlementHistory } from '../src/core/view/entitlement-history.ts';
-import { Entitlements } from '../src/core/view/entitlements.ts';
+import { Entitlements } from '../src/core/view/entitlement-cache.ts';
 import { RecordCache } from '../src/core/view/record-cache.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
 import { BOOT_VIEWS } from '../src/features/boot-files/boot-files.ts';
@@ -20,36 +18,37 @@ function start() {
 }
 
 test('an entitlement is released once no client and no long poll can need it', async () => {
-  const { node, feed } = start();
-  const entitlements = new Entitlements({ maxCachedClients: 32 }, BOOT_VIEWS);
-  feed.listen((changes) => {
-    for (const change of changes) entitlements.follow(change);
-  });
-  const add = async (client: string, path: string) => {
-    await node.allow(client, path);
-    return feed.read((view, at) => entitlements.load(view, client, { version: at, changesKnownTo: at }));
+  const node = new TestNode();
+  const feed = new ChangeFeed(node.replica, { ...DEFAULT_METAD_SETTINGS, maxWindowChanges: 4 });
+  const entitlements = new Entitlements(feed, 32, BOOT_VIEWS);
+  const [live, old, recent, unknown] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
+  const writeAndSweep = async (count: number) => {
+    for (let n = 0; n < count; n += 1) {
+      await node.write('PUT', '/v1/data/other', `${feed.version}`);
+      entitlements.sweep();
+    }
   };
-  const [live, old, recent] = [
-    await add('10.0.0.1', '/a'),
-    await add('10.0.0.2', '/b'),
-    await add('10.0.0.3', '/c'),
-  ];
-  const oldestNeeded = await node.write('DELETE', '/v1/rule?hosts=10.0.0.2');
-  await node.write('DELETE', '/v1/rule?hosts=10.0.0.3');
-  entitlements.sweep((at) => at >= oldestNeeded);
-  expect(entitlements.earlier('10.0.0.2', version(oldestNeeded - 1))).toBeNull();
-  expect(entitlements.earlier('10.0.0.3', version(oldestNeeded))).toBe(recent);
-  expect(await add('10.0.1.1', '/a')).toBe(live);
-  expect((await add('10.0.1.2', '/b')).access).not.toBe(old.access);
-  expect(await add('10.0.1.3', '/c')).toBe(recent);
+  for (const client of [live, old, recent]) await node.allow(client, `/${client}`);
+  const [ofLive, , ofRecent] = [live, old, recent, unknown].map((client) => entitlements.current(client));
+  await node.write('DELETE', `/v1/rule?hosts=${old}`);
+  await writeAndSweep(5);
+  await node.write('DELETE', `/v1/rule?hosts=${recent}`);
+  await writeAndSweep(1);
+  expect([live, unknown].map((client) => entitlements.known(client, feed.version))).toEqual([ofLive, null]);
+  for (const client of [old, recent]) entitlements.current(client);
+  const earlierOf = (client: string) => entitlements.earlier(client, feed.version)?.entitlement;
+  expect([old, recent].map(earlierOf)).toEqual([undefined, ofRecent]);
+  await writeAndSweep(5);
+  expect(earlierOf(recent)).toBeUndefined();
 });
 
-test('reused addresses do not multiply the size of the entitlement history', () => {
-  const history = new EntitlementHistory<number>({ maxCachedClients: 100 });
-  for (let n = 1; n <= 1000; n += 1)
-    history.add(`10.0.0.${n % 50}`, { entitlement: n, from: version(n), until: version(n) });
-  expect([...history.entitlements()].length).toBeLessThanOrEqual(100);
-  expect(history.at('10.0.0.0', version(1000))).toBe(1000);
+test('an entitlement that is read again after its eviction has the same id', async () => {
+  const { node, feed } = start();
+  await node.allow('10.0.0.1', '/a');
+  await node.allow('10.0.0.2', '/b');
+  const idOf = (client: string) => new Entitlements(feed, 32, BOOT_VIEWS).current(client).id;
+  expect(idOf('10.0.0.1')).toBe(idOf('10.0.0.1'));
+  expect(idOf('10.0.0.1')).not.toBe(idOf('10.0.0.2'));
 });
 
 test('a record cache forgets idle unknown clients, and keeps known and active ones', async () => {

@@ -11,11 +11,6 @@ export class BoundedCache<V> {
     this.#entries = new LRUCache({ maxSize, maxEntrySize: Math.floor(maxSize / 2) });
   }
 
-  /** The used fraction of the maximum weight, from 0 to 1. */
-  get fill(): number {
-    return this.#entries.calculatedSize / this.#entries.maxSize;
-  }
-
   get size(): number {
     return this.#entries.size;
   }
@@ -31,15 +26,6 @@ export class BoundedCache<V> {
 
   delete(key: string): void {
     this.#entries.delete(key);
-  }
-
-  values(): Iterable<V> {
-    return this.#entries.values();
-  }
-
-  /** Deletes the entries that match. It visits every entry. */
-  deleteWhere(matches: (value: V) => boolean): void {
-    for (const [key, value] of [...this.#entries]) if (matches(value)) this.#entries.delete(key);
   }
 
   /** Each `LRUCache.clear` takes 700 µs once the cache has held 100,000 entries. A new cache takes 0.5 µs. */

@@ -16,7 +16,7 @@ import type { Replica } from './replica.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
 import type { BootViews } from './view/boot-views.ts';
 import type { Caller } from './view/caller.ts';
-import { Entitlements } from './view/entitlements.ts';
+import { Entitlements } from './view/entitlement-cache.ts';
 import { createOwners, type Owners } from './view/owners.ts';
 import { CatchUp } from './wait/catch-up.ts';
 import { ChangeFeed } from './wait/change-feed.ts';
@@ -80,10 +80,7 @@ export function createStateParts(
   const { replica, clock = SYSTEM_CLOCK } = node;
   const settings = completeSettings(node.settings);
   const feed = new ChangeFeed(replica, settings);
-  const entitlements = new Entitlements(settings, bootViews);
-  feed.listenFirst((changes) => {
-    for (const change of changes) entitlements.follow(change);
-  });
+  const entitlements = new Entitlements(feed, settings.maxCachedClients, bootViews);
   const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
   return { replica, settings, clock, feed, entitlements, maxRecords, owners: createOwners(feed, maxRecords) };
 }

@@ -1,10 +1,11 @@
-import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal';
 import type { BudgetAccountOf } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 import { subnetOf } from '../http/ip-address.ts';
 import type { AddressCallers } from '../view/caller.ts';
-import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
+import type { Entitlements } from '../view/entitlement-cache.ts';
+import type { Entitlement } from '../view/entitlements.ts';
 import { RecordCache } from '../view/record-cache.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
@@ -31,13 +32,6 @@ export function createBudgetAccounts(parts: {
 }): BudgetAccounts {
   const { feed, entitlements, callers } = parts;
 
-  const atOf = (view: StateView) => ({
-    view,
-    version: view.version(),
-    changesKnownTo: feed.publishedVersion,
-  });
-  const entitlementIn = (view: StateView, client: string): Entitlement =>
-    entitlementAt(entitlements, client, atOf(view));
   // Most guests open a connection for each read, and there may be more guests than cached entitlements (compiled rules
   // and mappings). The result of this check therefore has a larger cache of its own.
   const hasOwnAccess = new RecordCache({
@@ -45,9 +39,9 @@ export function createBudgetAccounts(parts: {
     maxEntries: parts.maxRecords,
     changedBy: ['owner', 'mapping', 'rules'],
     load(view, client) {
-      const ofSelf = entitlements.forSelf(view, client, atOf(view));
+      const ofSelf = entitlements.forSelf(view, client);
       // The entitlement from `forSelf` may not include the boot files.
-      const entitlement = seesAnything(ofSelf) ? ofSelf : entitlementIn(view, client);
+      const entitlement = seesAnything(ofSelf) ? ofSelf : entitlements.in(view, client);
       return seesAnything(entitlement) && entitlement.range === undefined;
     },
   });
@@ -55,9 +49,7 @@ export function createBudgetAccounts(parts: {
   const accountOf = (client: string | null): BudgetAccount => {
     if (client === null) return UNIDENTIFIED;
     if (hasOwnAccess.get(client)) return { name: client, rank: 'client' };
-    const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
-    const entitlement = entitlements.known(client, at) ?? feed.read((view) => entitlementIn(view, client));
-    const rank = seesAnything(entitlement) ? 'client' : 'stranger';
+    const rank = seesAnything(entitlements.current(client)) ? 'client' : 'stranger';
     return { name: inNetwork(subnetOf(addressOf(client)), networkNameOf(client)), rank };
   };
   return {

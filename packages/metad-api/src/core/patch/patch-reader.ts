@@ -9,7 +9,8 @@ import { nextTurn } from '../scheduler.ts';
 import { MAX_STEPS_AT_ONCE, QUERY_COST, StepMeter } from '../steps.ts';
 import { bootAt, seedPath } from '../view/cloud-init.ts';
 import { PATCH_LIMITS } from '../view/difference.ts';
-import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
+import type { Entitlements } from '../view/entitlement-cache.ts';
+import type { Entitlement } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { type LeafPages, LeafReader } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
@@ -104,8 +105,7 @@ export class PatchReader {
     const since = version(Math.max(base, copy.unchangedUntil));
     // The fast path needs no read transaction, which would cost more than all the rest.
     const shared = this.#shared?.version === feed.settledVersion ? this.#shared : null;
-    const known =
-      shared && entitlements.known(client, { version: shared.version, changesKnownTo: shared.version });
+    const known = shared && entitlements.known(client, shared.version);
     if (shared && known) {
       const job = { query, client, base, since, entitlement: known };
       const pages = new SharedPages(shared, null);
@@ -113,10 +113,10 @@ export class PatchReader {
       if (!pages.isIncomplete) return this.#finish(job, outcome);
     }
     const result = feed.read((view, version) => {
-      const changesKnownTo = feed.publishedVersion;
-      const entitlement = entitlementAt(entitlements, client, { view, version, changesKnownTo });
-      const job = { query, client, base, since, entitlement };
-      return version <= changesKnownTo ? this.#finish(job, this.#build(job, this.#pagesOf(view))) : job;
+      const job = { query, client, base, since, entitlement: entitlements.in(view, client) };
+      return version <= feed.publishedVersion
+        ? this.#finish(job, this.#build(job, this.#pagesOf(view)))
+        : job;
     });
     return result !== null && 'query' in result ? this.#enqueue(result, requester) : result;
   }

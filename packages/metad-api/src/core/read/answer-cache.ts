@@ -3,6 +3,7 @@ import type { Version } from '@metad/kv-store';
 import { STATUS_OF } from '../http/problem.ts';
 import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { Entitlement } from '../view/entitlements.ts';
+import { type GuestAccess, guestAccessOf } from '../view/guest-access.ts';
 import { METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { nameBelow } from '../view/readable-leaves.ts';
 import { sharedSourceAt } from '../view/scope.ts';
@@ -24,6 +25,8 @@ export class CachedAnswer implements Entry, Bookmark {
   readonly slots: Slots;
   /** One fragment for a whole response, or one fragment for each top-level field of a document. */
   readonly fragments: Fragment | readonly Fragment[];
+  /** For an envelope. Null if the response is not embedded. */
+  readonly access: GuestAccess | null;
   readonly #formCode: number;
   /** One string, such as `10.0.0.5@red/self`. */
   readonly #clientAndPath: string;
@@ -31,11 +34,12 @@ export class CachedAnswer implements Entry, Bookmark {
   constructor(
     client: string,
     resource: RequestedResource,
-    entry: Pick<CachedAnswer, 'readAt' | 'slots' | 'fragments'>,
+    entry: Pick<CachedAnswer, 'readAt' | 'slots' | 'fragments' | 'access'>,
   ) {
     this.readAt = entry.readAt;
     this.slots = entry.slots;
     this.fragments = entry.fragments;
+    this.access = entry.access;
     this.#formCode = formCodeOf(resource);
     // `join` makes a copy. Both strings may be slices, which would keep a long header in memory.
     this.#clientAndPath = [client, resource.path].join('');
@@ -146,6 +150,7 @@ export class AnswerCache {
   #noteInResponse({ response }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
     if (response === undefined) return;
     response.bookmark = cached;
+    if (cached?.access) response.access = cached.access;
     response.sameSince = cached && this.#lastChange(cached, version);
   }
 
@@ -246,7 +251,8 @@ export class AnswerCache {
     const slots = source === null ? clientSlot : [clientSlot, slotOf('network', source)];
     const bytes =
       OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
-    const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments });
+    const access = isEmbedded(resource) ? guestAccessOf(entitlement, resource.path) : null;
+    const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments, access });
     this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
     this.#noteInResponse(resource, cached, version);
   }

@@ -10,7 +10,8 @@ import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { BootFileReader } from '../view/boot-views.ts';
 import { bootAt, isSourcePath } from '../view/cloud-init.ts';
-import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
+import type { Entitlements } from '../view/entitlement-cache.ts';
+import type { Entitlement } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
@@ -117,7 +118,7 @@ export class CachedReader {
     const result = this.read(question, requester, true);
     const { client } = question;
     if (!(result instanceof Promise) || client === null) return result;
-    const entitlement = this.#entitlementOf(client);
+    const entitlement = this.#entitlements.current(client);
     return result.then((answer) => {
       if (this.#isStillAllowed(answer, client, entitlement)) return answer;
       if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#feed.version);
@@ -134,10 +135,7 @@ export class CachedReader {
     if (own !== null) return own;
     const { version } = this.#feed;
     const fragments = this.#cachedFragments(question, version);
-    if (
-      fragments === undefined ||
-      (question.response?.hasEnvelope && !this.#noteKnownAccess(question, version))
-    ) {
+    if (fragments === undefined) {
       this.#misses += 1;
       return this.#scheduler.run(
         (view, newest) => this.#ask(question, view, newest),
@@ -161,7 +159,7 @@ export class CachedReader {
     const { client, path, form } = question;
     if (!this.#entitlements.bootViews?.mayShowIpv4(path) || !isIPv4(ipv4)) return null;
     return this.#feed.read((view, version) => {
-      const entitlement = this.#entitlementIn(view, version, client);
+      const entitlement = this.#entitlements.in(view, client);
       const boot = bootAt(entitlement, path);
       if (boot?.ipv4 !== '') return null;
       this.#misses += 1;
@@ -187,47 +185,21 @@ export class CachedReader {
     return this.#cache.fragmentsOf(question.client, question, version);
   }
 
-  /**
-   * Records the access for the envelope of a cached response. Returns false if the entitlement is not cached. The
-   * entitlement and the data must then be read in one transaction, because the state may already be newer than
-   * `version`.
-   */
-  #noteKnownAccess(question: MetadataQuery, version: Version): boolean {
-    const { client, path } = question;
-    if (client === null) return false;
-    const at = { version, changesKnownTo: this.#feed.publishedVersion };
-    const entitlement = isAtOrBelow(path, SELF)
-      ? this.#entitlements.knownForSelf(client, at)
-      : this.#entitlements.known(client, at);
-    if (entitlement !== null) noteAccess(question, entitlement);
-    return entitlement !== null;
-  }
-
   #isStillAllowed({ status, version }: Answer, client: string, before: Entitlement): boolean {
     const feed = this.#feed;
     if (status !== 200 || version === null || version === feed.version) return true;
     // Comparing the client's entitlements (rules and mapping) before and after the read is not enough: a queued read may
     // have begun under a third entitlement.
     if (feed.covers(version) && feed.latest.concernsClient(client, before, version)) return false;
-    return this.#entitlementOf(client) === before;
-  }
-
-  #entitlementOf(client: string): Entitlement {
-    return this.#feed.read((view, version) => this.#entitlementIn(view, version, client));
-  }
-
-  #entitlementIn(view: StateView, version: Version, client: string | null): Entitlement {
-    const changesKnownTo = this.#feed.publishedVersion;
-    return entitlementAt(this.#entitlements, client, { view, version, changesKnownTo });
+    return this.#entitlements.current(client).id === before.id;
   }
 
   #ask(question: MetadataQuery, view: StateView, version: Version): ScheduledRead {
     const { client, path } = question;
-    const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
     const entitlement =
       client !== null && isAtOrBelow(path, SELF)
-        ? this.#entitlements.forSelf(view, client, at)
-        : entitlementAt(this.#entitlements, client, at);
+        ? this.#entitlements.forSelf(view, client)
+        : this.#entitlements.in(view, client);
     // A read that restarts calls this method again, so the access that is recorded last matches the version of the
     // response.
     noteAccess(question, entitlement);

@@ -82,15 +82,15 @@ function isIn(leaf: string, { targets }: MappedSource): boolean {
 /**
  * Returns a key that is equal only for equal scopes at one path, so that clients with different entitlements can share
  * a scope. If the client sees all data at one data path, the key is that path. Otherwise the key is the client's rules,
- * or its entire entitlement if the mapping also affects the scope.
+ * or the id of its entitlement if the mapping also affects the scope.
  */
-export function scopeKey(entitlement: Entitlement, path: string): object | string {
+export function scopeKey(entitlement: Entitlement, path: string): object | Entitlement['id'] {
   const shared = sharedPath(entitlement, path);
   if (shared !== null) return shared;
   if (bootAt(entitlement, path) !== null) return NOTHING;
   const isMapped =
     isAtOrBelow(seedPath(entitlement, path), SELF) || (path === ROOT && entitlement.mapping !== null);
-  return isMapped ? entitlement : (entitlement.access ?? NOTHING);
+  return isMapped ? entitlement.id : (entitlement.access ?? NOTHING);
 }
 
 /** The parts of the data tree from which the response is built. */

@@ -11,6 +11,8 @@ const MAX_EMPTY_GROUPS = 20_000;
 const MAX_KEPT_PATH = 128;
 const MAX_KEPT_INTERESTS = 16;
 
+type ScopeKey = ReturnType<typeof scopeKey>;
+
 /** The fields of a waiter (a long poll or a stream that waits for a change) that the index needs. */
 export interface Indexed<W extends object> {
   /** The client, `ADDRESS` or `ADDRESS@NETWORK`. Null for a client that can't be identified. */
@@ -25,7 +27,7 @@ export interface Indexed<W extends object> {
 export interface WaiterGroup<W extends object> {
   readonly path: string;
   /** See `scopeKey`. */
-  readonly key: object | string;
+  readonly key: ScopeKey;
   readonly scope: QueryScope;
   waiters: CompactSet<W>;
 }
@@ -36,7 +38,7 @@ export interface WaiterGroup<W extends object> {
  */
 export class WaiterIndex<W extends Indexed<W>> {
   /** By path, then by scope key. */
-  readonly #groups = new Map<string, Map<object | string, WaiterGroup<W>>>();
+  readonly #groups = new Map<string, Map<ScopeKey, WaiterGroup<W>>>();
   /** By each of the data paths at or below which a change may affect the group: see `QueryScope.interests`. */
   readonly #byInterest = new Groups<string, WaiterGroup<W>>();
   readonly #byClient = new Groups<string, W>();
@@ -115,7 +117,7 @@ export class WaiterIndex<W extends Indexed<W>> {
       for (const group of atPath.values()) if (group.waiters === null) this.#deleteGroup(group);
   }
 
-  #createGroup(key: object | string, { entitlement, path }: W): WaiterGroup<W> {
+  #createGroup(key: ScopeKey, { entitlement, path }: W): WaiterGroup<W> {
     const group: WaiterGroup<W> = { path, key, scope: scopeOf(entitlement, path), waiters: null };
     const atPath = this.#groups.get(path);
     if (atPath === undefined) this.#groups.set(path, new Map([[key, group]]));

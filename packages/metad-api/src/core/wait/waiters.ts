@@ -2,13 +2,8 @@ import { type Change, type Version, version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import { scheduler } from '../scheduler.ts';
 import { QUERY_COST } from '../steps.ts';
-import {
-  type Entitlement,
-  type Entitlements,
-  entitlementAt,
-  NO_ENTITLEMENT,
-  sharedSourceOf,
-} from '../view/entitlements.ts';
+import type { Entitlements } from '../view/entitlement-cache.ts';
+import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -163,10 +158,9 @@ export class Waiters {
    * apply.
    */
   #checkAtNewest({ client }: WaitQuery, since: Version | null): InitialCheck | null {
-    const { version, publishedVersion: changesKnownTo } = this.#feed;
-    if (version !== changesKnownTo || (since !== null && since !== version)) return null;
-    const entitlement =
-      client === null ? NO_ENTITLEMENT : this.#entitlements.known(client, { version, changesKnownTo });
+    const { version, publishedVersion } = this.#feed;
+    if (version !== publishedVersion || (since !== null && since !== version)) return null;
+    const entitlement = this.#entitlements.known(client, version);
     return entitlement && { entitlement, version, since: version, result: 'same' };
   }
 
@@ -176,8 +170,7 @@ export class Waiters {
     at: { readonly view: StateView; readonly version: Version },
   ): InitialCheck {
     const { version } = at;
-    const changesKnownTo = this.#feed.publishedVersion;
-    const entitlement = entitlementAt(this.#entitlements, client, { ...at, changesKnownTo });
+    const entitlement = this.#entitlements.in(at.view, client);
     const result = this.#feed.covers(since)
       ? this.#compareSince({ ...at, since, client, path, namedBy, hasEnvelope, entitlement })
       : 'changed';
@@ -203,14 +196,19 @@ export class Waiters {
     return result === 'same' && mayBeRenamed ? 'undecided' : result;
   }
 
-  /** Whether a change published after `since` may have given the client another entitlement, as far as its path is concerned. */
-  #mayHaveNewEntitlement(query: QueryWithEntitlement, since: Version): boolean {
+  /** Whether a change after `since`, up to `until`, may have given the client another entitlement at its path. */
+  #mayHaveNewEntitlement(
+    query: QueryWithEntitlement,
+    since: Version,
+    until = Number.POSITIVE_INFINITY,
+  ): boolean {
     const { client, entitlement } = query;
     if (client === null || !this.#feed.latest.concernsClient(client, entitlement, since)) return false;
     return this.#feed.someChangeAfter(
       since,
       (change) =>
         change.type !== 'data' &&
+        change.version <= until &&
         change.hosts.includes(
           change.type === 'network' ? (sharedSourceOf(client, entitlement) ?? '') : client,
         ) &&
@@ -219,10 +217,16 @@ export class Waiters {
   }
 
   /** The client's entitlement at `since`; null when it is unknown or can't be compared with the current one. */
-  #entitlementBefore({ since, client, version }: QueryInView): Entitlement | null {
+  #entitlementBefore(query: QueryInView): Entitlement | null {
+    const { since, client, version } = query;
     // The view may show data whose changes are not published yet. The old entitlement would be compared with the wrong data.
     if (client === null || version > this.#feed.publishedVersion) return null;
-    return this.#entitlements.earlier(client, since);
+    const period = this.#entitlements.earlier(client, since);
+    if (period === undefined) return null;
+    const { entitlement, until } = period;
+    if (since <= until) return entitlement;
+    if (!this.#feed.covers(until)) return null;
+    return this.#mayHaveNewEntitlement({ ...query, entitlement }, until, since) ? null : entitlement;
   }
 
   #onChanges(changes: readonly Change[]): void {
@@ -305,11 +309,7 @@ export class Waiters {
       );
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
-        const entitlement = entitlementAt(this.#entitlements, waiter.client, {
-          view,
-          version,
-          changesKnownTo: version,
-        });
+        const entitlement = this.#entitlements.in(view, waiter.client);
         const { path, entitlement: before } = waiter;
         const views = { path, since, before, after: entitlement };
         // The waiter's old entitlement may have been read after `since`, and so include a change that the client has not

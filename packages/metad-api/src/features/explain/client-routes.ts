@@ -25,7 +25,7 @@ import { needs, queryOf, REST, response, type ShapeOf } from '../../core/routing
 import type { Steps } from '../../core/steps.ts';
 import { BY_PROFILE } from '../../core/view/access.ts';
 import { bootAt } from '../../core/view/cloud-init.ts';
-import { type Entitlement, entitlementAt } from '../../core/view/entitlements.ts';
+import type { Entitlement } from '../../core/view/entitlements.ts';
 import { LeafReader, METADATA_LIMITS } from '../../core/view/leaf-reader.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import { readMetadata } from '../../core/view/metadata-read.ts';
@@ -138,7 +138,7 @@ function explainRoute(app: PortApp, parts: SessionRouteParts): void {
       c,
       scheduler,
       `explain ${client} ${limit} ${JSON.stringify(refusals)} ${path}`,
-      (view) => report(view, clientEntitlement(client, view, parts), { client, path, limit, refusals }),
+      (view) => report(view, parts.entitlements.in(view, client), { client, path, limit, refusals }),
     );
   });
 }
@@ -175,19 +175,6 @@ function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
   const client = clientInAnySpelling(ip.trim());
   assert(client !== null, 'the schema has checked the address');
   return client;
-}
-
-/** The client's entitlement at the version of the view. */
-function clientEntitlement(
-  client: string,
-  view: StateView,
-  { entitlements, feed }: SessionRouteParts,
-): Entitlement {
-  return entitlementAt(entitlements, client, {
-    view,
-    version: view.version(),
-    changesKnownTo: feed.publishedVersion,
-  });
 }
 
 /** Builds the response of `/v1/explain`. */

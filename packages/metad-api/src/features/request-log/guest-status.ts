@@ -4,7 +4,7 @@ import type { ApiRequest } from '../../core/http/api-request.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
 import type { Caller } from '../../core/view/caller.ts';
 import { isSourcePath } from '../../core/view/cloud-init.ts';
-import { type Entitlements, entitlementAt } from '../../core/view/entitlements.ts';
+import type { Entitlements } from '../../core/view/entitlement-cache.ts';
 import { SELF } from '../../core/view/mapping.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import { hasToken } from '../sessions/sessions.ts';
@@ -197,15 +197,8 @@ export class GuestStatusTracker {
   }
 
   #findDenial({ client }: ClientRecord, { path }: PathEntry, hasEnvelope: boolean): Denial {
-    const [feed, entitlements] = [this.#feed, this.#entitlements];
-    const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
-    // The read has usually left its entitlement in one of these caches.
-    const known = isSourcePath(path) ? entitlements.known(client, at) : entitlements.knownForSelf(client, at);
-    return findDenial(
-      known ?? feed.read((view, version) => entitlementAt(entitlements, client, { ...at, view, version })),
-      path,
-      hasEnvelope,
-    );
+    const known = isSourcePath(path) ? null : this.#entitlements.knownForSelf(client, this.#feed.version);
+    return findDenial(known ?? this.#entitlements.current(client), path, hasEnvelope);
   }
 
   #serve(read: Read, record: ClientRecord, entry: PathEntry | null): void {

@@ -7,7 +7,7 @@ import { readEtags } from '../../core/http/etag.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
 import { splitTarget } from '../../core/http/target.ts';
 import type { ObservedRequest, OpenRequest, RequestRecorder } from '../../core/metadata/request-recorder.ts';
-import { type Entitlements, entitlementAt } from '../../core/view/entitlements.ts';
+import type { Entitlements } from '../../core/view/entitlement-cache.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Callers } from '../callers/callers.ts';
@@ -272,11 +272,7 @@ export class Recorder implements RequestRecorder {
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
       return 'this method or path is not available to this client';
     if (record?.category.type === 'nobody') return explainUnknownClient(caller);
-    const { feed, entitlements } = this.#parts;
-    const changesKnownTo = feed.publishedVersion;
-    const entitlement = feed.read((view, version) =>
-      entitlementAt(entitlements, client, { view, version, changesKnownTo }),
-    );
+    const entitlement = this.#parts.entitlements.current(client);
     const isUnknownClient = record === null && entitlement.access === null && entitlement.boot === undefined;
     return isUnknownClient ? explainUnknownClient(caller) : explainMissing(entitlement, path);
   }

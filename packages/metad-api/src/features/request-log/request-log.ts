@@ -1,6 +1,7 @@
 import type { Change, Version } from '@metad/kv-store';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { type Entitlements, followsRanges } from '../../core/view/entitlements.ts';
+import type { Entitlements } from '../../core/view/entitlement-cache.ts';
+import { followsRanges } from '../../core/view/entitlements.ts';
 import { findRange } from '../../core/view/ranges.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
@@ -253,8 +254,7 @@ export class RequestLog {
 
   #categoryOf(client: string): ClientCategory {
     if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.intern(networkNameOf(client)) };
-    const { version, publishedVersion: changesKnownTo } = this.#feed;
-    const entitlement = this.#entitlements.knownForSelf(client, { version, changesKnownTo });
+    const entitlement = this.#entitlements.knownForSelf(client, this.#feed.version);
     if (entitlement !== null && !followsRanges(entitlement)) return REGISTERED;
     return this.#feed.read((view) => {
       if (isRegistered(view, client)) return REGISTERED;

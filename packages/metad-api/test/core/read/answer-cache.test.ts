@@ -9,7 +9,8 @@ import { answerKey } from '../../../src/core/read/answer-keys.ts';
 import { renderProblem } from '../../../src/core/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { bootAt } from '../../../src/core/view/cloud-init.ts';
-import { compileEntitlement, Entitlements } from '../../../src/core/view/entitlements.ts';
+import { Entitlements } from '../../../src/core/view/entitlement-cache.ts';
+import { compileEntitlement, EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { BOOT_VIEWS } from '../../../src/features/boot-files/boot-files.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
@@ -68,13 +69,12 @@ const FIELDS: World = {
 
 function uncached(replica: InProcessReplica, host: string, path: string, form: Form) {
   return replica.state.read((view) => {
-    const at = { version: view.version(), changesKnownTo: view.version() };
-    const entitlement = new Entitlements({ maxCachedClients: 2 }, BOOT_VIEWS).load(view, host, at);
-    if (bootAt(entitlement, path) !== null) return [200, at.version, naiveView(view, host).at(path)];
+    const entitlement = new EntitlementReader(BOOT_VIEWS).read(view, host);
+    if (bootAt(entitlement, path) !== null) return [200, view.version(), naiveView(view, host).at(path)];
     const found = readWhole(view, entitlement, path);
     return found.type === 'missing'
-      ? [404, at.version, renderProblem({ reason: 'notFound', message: 'Not found' }, form)]
-      : [200, at.version, renderWhole(found, form)];
+      ? [404, view.version(), renderProblem({ reason: 'notFound', message: 'Not found' }, form)]
+      : [200, view.version(), renderWhole(found, form)];
   });
 }
 
@@ -219,7 +219,7 @@ test('a write costs readers only the branch that it changed', async () => {
   await node.write('PUT', '/v1/data/nodes/2/name', 'db');
   await readAll();
   expect(takeReads()).toEqual(['/nodes/2']);
-  const load = vi.spyOn(Entitlements.prototype, 'known');
+  const load = vi.spyOn(Entitlements.prototype, 'forSelf');
   await node.write('PUT', '/v1/data/shop/release', '2');
   expect((await readAll())[1]).toEqual({ node: { name: 'db' }, shop: { release: '2' } });
   expect(takeReads()).toEqual(['/shop']);
@@ -248,7 +248,7 @@ test('a full cache keeps the shared branch and the hosts that ask often', async 
 
 test('reads of /self fill only an eighth of the cache of entitlements', async () => {
   const { readAll } = await fleet(10, { maxCachedClients: 32 });
-  const load = vi.spyOn(Entitlements.prototype, 'load');
+  const load = vi.spyOn(EntitlementReader.prototype, 'read');
   expect((await readAll())[9]).toEqual({ node: { name: 'web-10' }, shop: { release: '1' } });
   expect(load).toHaveBeenCalledTimes(4);
   load.mockRestore();
@@ -303,7 +303,7 @@ test('two clients whose cached answers have the same key get their own responses
 
 test('two values whose keys have the same hash are both cached, and not confused', async () => {
   const rules = [{ path: '/', mode: 1 }] as const;
-  const entitlement = compileEntitlement(1, rules, null);
+  const entitlement = compileEntitlement(1, { rules, mapping: null });
   const byHash = new Map<number, string>();
   const pair: string[] = [];
   for (let n = 0; pair.length === 0; n += 1) {
@@ -324,6 +324,19 @@ test('two values whose keys have the same hash are both cached, and not confused
   expect(takeReads()).toEqual(pair);
 });
 
+test('a cached envelope needs no entitlement, and follows a change of access', async () => {
+  const { node, clients } = await fleet(3, { maxCachedClients: 2 });
+  const readAll = () => Promise.all(clients.map((client) => node.json('/self?envelope=true', client)));
+  await readAll();
+  const load = vi.spyOn(Entitlements.prototype, 'forSelf');
+  expect(await readAll()).toMatchObject([{ access: 'own' }, { access: 'own' }, { access: 'own' }]);
+  expect(load).not.toHaveBeenCalled();
+  load.mockRestore();
+  await node.allow('10.1.0.2', '/other');
+  await readAll();
+  expect(await readAll()).toMatchObject([{ access: 'own' }, { access: 'forbidden' }, { access: 'own' }]);
+});
+
 test('a replaced state empties the cache, even at the same version', async () => {
   const { node, readAll, takeReads } = await fleet(1);
   await readAll();
@@ -338,7 +351,7 @@ test("a host's new connections need no entitlement, until it loses its access", 
   const { node, clients } = await fleet(8, { maxCachedClients: 2 });
   const ranks = () => clients.map((client) => node.apps.claimants.ofConnection(client).rank);
   expect(new Set(ranks())).toEqual(new Set(['client']));
-  const load = vi.spyOn(Entitlements.prototype, 'load');
+  const load = vi.spyOn(EntitlementReader.prototype, 'read');
   ranks();
   expect(load).not.toHaveBeenCalled();
   load.mockRestore();

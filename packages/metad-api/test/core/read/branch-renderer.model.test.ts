@@ -8,7 +8,7 @@ import { LongRead } from '../../../src/core/read/long-read.ts';
 import { Listing } from '../../../src/core/render/listing.ts';
 import { renderProblem } from '../../../src/core/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
-import { Entitlements } from '../../../src/core/view/entitlements.ts';
+import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { BOOT_VIEWS } from '../../../src/features/boot-files/boot-files.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
@@ -150,8 +150,7 @@ const resource = fc.record({
 
 function reference(replica: InProcessReplica, client: string, path: string, form: Form) {
   return replica.state.read((view) => {
-    const at = { version: view.version(), changesKnownTo: view.version() };
-    const entitlement = new Entitlements({ maxCachedClients: 2 }, BOOT_VIEWS).load(view, client, at);
+    const entitlement = new EntitlementReader(BOOT_VIEWS).read(view, client);
     const found = readWhole(view, entitlement, path);
     if (found.type !== 'missing') return { status: 200, body: renderWhole(found, form) };
     return { status: 404, body: renderProblem({ reason: 'notFound', message: 'Not found' }, form) };

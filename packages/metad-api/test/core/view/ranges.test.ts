@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import ipaddr from 'ipaddr.js';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
-import { Entitlements } from '../../../src/core/view/entitlements.ts';
+import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { findRange } from '../../../src/core/view/ranges.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 import { naiveRange } from '../../support/naive-view.ts';
@@ -59,7 +59,7 @@ test('a range concerns only the unregistered clients of its network', async ({ o
     (client) => new Held(askMetadata(apps, '/self/zone?wait=true', { client })),
   );
   await settle();
-  const load = vi.spyOn(Entitlements.prototype, 'load');
+  const load = vi.spyOn(EntitlementReader.prototype, 'read');
   onTestFinished(() => load.mockRestore());
   await port.must('PUT /v1/ranges/10.1.0.0/24@red', { mapping: { zone: '/zone' } });
   expect(await Promise.all(waits.map((wait) => wait.isAnswered()))).toEqual([true, false, false, false]);

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { writeOf } from '@metad/kv-store';
 import type { PutHost } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import { Entitlements } from '../../../src/core/view/entitlements.ts';
+import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { BOOT_VIEWS } from '../../../src/features/boot-files/boot-files.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 import { TestStream } from '../../support/test-stream.ts';
@@ -69,10 +69,9 @@ test('hosts share no answer from their meta-data, and those without files share 
     'web-3',
     'own',
   ]);
-  const entitlements = new Entitlements({ maxCachedClients: 10 }, BOOT_VIEWS);
+  const reader = new EntitlementReader(BOOT_VIEWS);
   port.node.replica.state.read((view) => {
-    const at = { version: view.version(), changesKnownTo: view.version() };
-    expect(entitlements.load(view, '10.1.0.0', at)).toBe(entitlements.load(view, '10.1.0.1', at));
+    expect(reader.read(view, '10.1.0.0')).toBe(reader.read(view, '10.1.0.1'));
   });
 });
 

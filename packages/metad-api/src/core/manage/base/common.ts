@@ -29,7 +29,7 @@ import { respond } from '../../routing/respond.ts';
 import { CONSISTENCY, queryOf, response, type SchemaOf, wholeNumber } from '../../routing/schemas.ts';
 import type { MetadSettings } from '../../settings.ts';
 import type { Steps } from '../../steps.ts';
-import type { Entitlements } from '../../view/entitlements.ts';
+import type { Entitlements } from '../../view/entitlement-cache.ts';
 import type { Branch, ReadLimits } from '../../view/leaf-reader.ts';
 import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';

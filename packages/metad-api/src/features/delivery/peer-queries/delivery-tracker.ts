@@ -1,7 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type { Replica } from '../../../core/replica.ts';
 import { stepwise } from '../../../core/scheduler.ts';
-import type { Entitlements } from '../../../core/view/entitlements.ts';
+import type { Entitlements } from '../../../core/view/entitlement-cache.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';

@@ -223,5 +223,5 @@ export function entitlementOfGrant(
     '',
     leaves.filter(([key]) => !groups.has(key)),
   );
-  return { ...compileEntitlement(-1, rules, mapping, profiles), ...more };
+  return { ...compileEntitlement(-1, { rules, mapping }, profiles), ...more };
 }

@@ -6,7 +6,7 @@ import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../../core/ht
 import { FairQueue } from '../../../core/read/fair-queue.ts';
 import { nextTurn } from '../../../core/scheduler.ts';
 import { StepMeter } from '../../../core/steps.ts';
-import { type Entitlement, Entitlements } from '../../../core/view/entitlements.ts';
+import { type Entitlement, EntitlementReader } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 
@@ -25,21 +25,16 @@ export function* awaited<T>(promise: Promise<T>): Work<T> {
   return results[0] as T;
 }
 
-/**
- * The size of a scan's cache of entitlements. This size is enough for hosts with equal mappings and rules to share one
- * entitlement.
- */
-const MAX_ENTITLEMENTS = 256;
 /** The work of loading an entitlement, in the unit of `StepMeter`. */
 export const ENTITLEMENT_LOAD_COST = 32;
 
-/** The context of one scan: its read transaction, the meter of its work, and its cache of entitlements. */
+/** The context of one scan: its read transaction and the meter of its work. */
 export class Scan {
   readonly view: StateView;
   readonly version: Version;
   readonly meter = new StepMeter();
   /** Not the node's cache, from which a scan would evict the entitlements of guests. */
-  readonly #entitlements = new Entitlements({ maxCachedClients: MAX_ENTITLEMENTS }, BOOT_VIEWS);
+  readonly #entitlements = new EntitlementReader(BOOT_VIEWS);
 
   constructor(view: StateView) {
     this.view = view;
@@ -47,8 +42,7 @@ export class Scan {
   }
 
   entitlementOf(client: string): Entitlement {
-    const { view, version } = this;
-    return this.#entitlements.load(view, client, { version, changesKnownTo: version });
+    return this.#entitlements.read(this.view, client);
   }
 }
 
