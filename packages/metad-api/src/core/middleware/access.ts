@@ -51,9 +51,10 @@ export async function endOnWithdrawal(c: PortContext, next: Next): Promise<void>
       end(INTERNAL_ERROR);
     }
   }, CHECK_INTERVAL_MS).unref();
+  // A handler may run on after its client has left, and even after the node has closed its state.
+  if (c.env?.outgoing !== undefined) http.onDone(() => clearInterval(timer));
   const problem = await Promise.race([next().then(findWithdrawal), withdrawn.promise]).finally(() => {
     if (c.env?.outgoing === undefined) clearInterval(timer);
-    else http.onDone(() => clearInterval(timer));
   });
   if (problem === null) return;
   // Unless `c.res` is cleared first, Hono would keep the headers of the replaced response.

@@ -6,6 +6,7 @@ import { Observer } from '../../../src/core/http/observer.ts';
 import { Transfers } from '../../../src/core/http/transfers.ts';
 import { manageErrorFormat } from '../../../src/core/manage/base/common.ts';
 import { addRoute } from '../../../src/core/routing/add-route.ts';
+import type { PortContext } from '../../../src/core/routing/context.ts';
 import { scheduler } from '../../../src/core/scheduler.ts';
 import { createPortApp, needs, nodeListener, respond } from '../../../src/internal.ts';
 import { listening } from '../../support/listening.ts';
@@ -111,11 +112,12 @@ describe('a route', () => {
       onError: (error) => errors.push(error),
       onRequest: ({ status }) => statuses.push(status),
     });
+    const guard = vi.fn(() => ADMIN);
     const app = createPortApp({
       name: 'cluster',
       problems: manageErrorFormat({ version: 0 as never }),
       observer,
-      guard: () => ADMIN,
+      guard,
       transfers: new Transfers({ maxReceivedBytes: 100 }),
       limits: { maxBodyBytes: 100, maxPathBytes: 100, maxPathDepth: 10 },
     });
@@ -123,8 +125,18 @@ describe('a route', () => {
     addRoute(app, createRoute({ method: 'get', path: '/stream', ...needs(['read']), responses }), (c) =>
       respond(c, { headers: { 'Content-Type': 'text/plain' }, stream: source() }),
     );
+    const hang = vi.fn((_: PortContext) => new Promise<never>(() => undefined));
+    addRoute(app, createRoute({ method: 'get', path: '/hang', ...needs(['read']), responses }), hang);
     const { port } = await listening(nodeListener(app, observer));
-    return { observer, errors, statuses, ask: () => fetch(`http://127.0.0.1:${port}/stream`) };
+    return {
+      port,
+      guard,
+      hang,
+      observer,
+      errors,
+      statuses,
+      ask: () => fetch(`http://127.0.0.1:${port}/stream`),
+    };
   }
 
   test('that throws is answered 500, and later requests are answered', async () => {
@@ -183,6 +195,23 @@ describe('a route', () => {
       cause: { code: 'UND_ERR_SOCKET' },
     });
     await waitFor(() => expect([errors, statuses]).toEqual([[broken], [500]]));
+  });
+
+  test('that outlasts its client no longer checks the credential', async ({ onTestFinished }) => {
+    const { port, guard, hang } = await serve(() => new ReadableStream());
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const client = new AbortController();
+    fetch(`http://127.0.0.1:${port}/hang`, { signal: client.signal }).catch(() => undefined);
+    await waitFor(() => expect(hang).toHaveBeenCalled());
+    const checksInASecond = () => {
+      guard.mockClear();
+      vi.advanceTimersByTime(1000);
+      return guard.mock.calls.length;
+    };
+    expect(checksInASecond()).toBeGreaterThan(0);
+    client.abort();
+    await waitFor(() => expect(checksInASecond()).toBe(0));
   });
 
   test('whose client disconnects cancels its stream, and reports no error', async () => {

@@ -244,7 +244,11 @@ function serveNode(
     onStop: () => {
       signer.stop();
       apps.stop();
-      void closeAll(ports, channel).then(() => state.close());
+      void closeAll(ports, channel).then(() => {
+        // Timers and background work may still try to read the state. No client is left to be affected by their errors.
+        logger.level = 'silent';
+        state.close();
+      });
     },
     onReload: ({ logLevel, manageTokens, neutronSecrets, tls }) => {
       logger.level = logLevel;
@@ -382,17 +386,10 @@ function createApps(
 ): MetadApps {
   const metrics = new HttpMetrics();
   const mistakes = new ClientMistakes(logger);
-  // Guests are counted in the background, after the scrape. A stopping node may close the state during a count, so
-  // ignore the errors then.
-  const onCountError = (error: unknown): void => {
-    if (!replica.status().isStopping) onError(error);
-  };
   // An invited learner (an untrusted read replica) serves its metrics without a token, so they must not reveal network
   // names.
   const guests =
-    config.start.type === 'invited'
-      ? null
-      : new GuestMetrics(() => apps.observations.countGuests(), onCountError);
+    config.start.type === 'invited' ? null : new GuestMetrics(() => apps.observations.countGuests(), onError);
   const apps: MetadApps = createMetadApps({
     replica,
     signer,
