@@ -1,5 +1,6 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { StoreError } from '@metad/kv-store';
 import type { GatewayStream } from '@metad/metad-api/internal';
 import { AssertionError } from '@metad/raft-core';
@@ -13,8 +14,11 @@ import { AssertionError } from '@metad/raft-core';
  */
 const connections = new AsyncLocalStorage<{ destroy(): void }>();
 
-/** All requests on a connection share one scope, because entering an existing scope is cheaper than creating one. */
-const scopes = new WeakMap<object, AsyncResource>();
+/**
+ * All requests on a connection share one scope, because entering an existing scope is cheaper than creating one. In a
+ * WeakMap, the scope would keep its closed socket alive until a full garbage collection.
+ */
+const SCOPE = Symbol('scope of the connection');
 
 /** Runs the listener so that `failRequest` can find the request of an exception. */
 export function runInScope(
@@ -22,13 +26,9 @@ export function runInScope(
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
-  const { socket } = request;
-  let scope = scopes.get(socket);
-  if (scope === undefined) {
-    scope = connections.run(socket, () => new AsyncResource('Connection'));
-    scopes.set(socket, scope);
-  }
-  scope.runInAsyncScope(run, undefined, listener, request, response);
+  const socket: Socket & { [SCOPE]?: AsyncResource } = request.socket;
+  socket[SCOPE] ??= connections.run(socket, () => new AsyncResource('Connection'));
+  socket[SCOPE].runInAsyncScope(run, undefined, listener, request, response);
 }
 
 export function runStreamInScope(listener: (request: GatewayStream) => void, request: GatewayStream): void {
