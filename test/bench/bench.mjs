@@ -39,6 +39,7 @@ import { measureOverwrites } from './suites/overwrites.mjs';
 import { measurePatches } from './suites/patches.ts';
 import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
+import { measureReadStages } from './suites/read-stages.ts';
 import { measureRegistrations } from './suites/register.ts';
 import { measureReleaseCluster } from './suites/release-cluster.ts';
 import { measureScaling } from './suites/scaling.ts';
@@ -67,6 +68,7 @@ const SUITES = {
   'gateway-learners': measureGatewayLearners,
   'idle-gateways': measureIdleGateways,
   first: measureFirstReads,
+  'read-stages': measureReadStages,
   read: measureReads,
   fleet: measureFleet,
   profiles: measureProfiles,
@@ -131,6 +133,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   idle-gateways  the CPU that 1,000 gateways with 100 NICs cost each node while nothing changes
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)
+  read-stages  the CPU time of each stage of a first read and of a wake-up
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   profiles    100,000 hosts in one profile: a change of its user-data, the size of the state, and the CPU of a first boot,

@@ -43,6 +43,7 @@ const TABLES = {
       assignments: ['one more network'],
     }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],
+  'read-stages': ['stages of a first read', '+ a new connection', 'stages of a wake-up'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   profiles: ['a change of user-data', "the node's CPU", 'the state', 'After each change'],
   merge: ["the node's CPU"],
