@@ -1,4 +1,4 @@
-import {  readSync } from 'node:fs';
+import { readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { assert } from '@metad/raft-core';
 import { withHandle } from '../files/durable-file.ts';

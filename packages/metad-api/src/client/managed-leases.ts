@@ -3,7 +3,7 @@ import { AMOUNT, check, checkOptions, TEXT } from './checks.ts';
 import { targetOf } from './exchange.ts';
 import { isNumber, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
-import { type PageBody } from './managed-records.ts';
+import type { PageBody } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
 

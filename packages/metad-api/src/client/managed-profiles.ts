@@ -1,4 +1,4 @@
-import { type JsonInput } from './documents.ts';
+import type { JsonInput } from './documents.ts';
 import { isNumber, isString, isStrings, shapeOf } from './guards.ts';
 import type { ManageCalls, WriteResult } from './manage-call.ts';
 import {

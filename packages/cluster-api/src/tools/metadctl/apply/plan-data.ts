@@ -6,7 +6,7 @@ import { findUncovered, type Uncovered } from '../../shared/hidden-values.ts';
 import { deletionOf, mergeOf } from '../../shared/values.ts';
 import { matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
-import { CommandError, conflict } from '../framework/command-error.ts';
+import { type CommandError, conflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
 import { possiblyEnrolledOwner } from './enrolled-data.ts';

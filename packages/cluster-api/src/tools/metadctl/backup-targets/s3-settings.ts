@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { readUserBytes } from '../../../common/files/user-file.ts';
-import { CommandError, usageError } from '../framework/command-error.ts';
+import { type CommandError, usageError } from '../framework/command-error.ts';
 import { proxyFor, type S3Proxy } from './s3-proxy.ts';
 
 export interface S3Settings {

@@ -14,7 +14,7 @@ import {
   targetOf,
   valuesAt,
 } from '../../shared/values.ts';
-import { CommandError, conflict } from '../framework/command-error.ts';
+import { type CommandError, conflict } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { type Content, valueAbove } from './selection.ts';

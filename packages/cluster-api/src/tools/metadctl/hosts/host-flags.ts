@@ -8,7 +8,7 @@ import { type AddressGrant, exists, type Host } from '../../shared/hosts/host.ts
 import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
-import { CommandError, conflict, usageError } from '../framework/command-error.ts';
+import { type CommandError, conflict, usageError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
 import { withHyphens } from '../framework/option-spelling.ts';

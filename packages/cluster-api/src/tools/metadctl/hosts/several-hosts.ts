@@ -2,7 +2,7 @@ import { type Host, hostOf } from '../../shared/hosts/host.ts';
 import { joinPlans } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
 import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
-import { CommandError, notFound, statusOf, usageError } from '../framework/command-error.ts';
+import { type CommandError, notFound, statusOf, usageError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';

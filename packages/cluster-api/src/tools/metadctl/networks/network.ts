@@ -13,7 +13,7 @@ import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
 import { COUNT } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
-import { CommandError, notFound } from '../framework/command-error.ts';
+import { type CommandError, notFound } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';

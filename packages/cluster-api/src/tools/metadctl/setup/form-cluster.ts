@@ -2,7 +2,7 @@ import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import type { ClusterRecord, RecordedNode } from '../access/cluster-record.ts';
-import { CommandError, conflict, unavailable } from '../framework/command-error.ts';
+import { type CommandError, conflict, unavailable } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { isTooOldError } from '../framework/same-cluster-check.ts';

@@ -1,5 +1,5 @@
 import { readRecord } from '../access/cluster-record.ts';
-import { CommandError, usageError } from '../framework/command-error.ts';
+import { type CommandError, usageError } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { enrollmentSteps } from '../gateways/add-gateway.ts';
 import { ClusterContext } from './cluster-context.ts';

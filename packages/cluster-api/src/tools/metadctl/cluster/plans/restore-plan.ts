@@ -1,6 +1,6 @@
 import { MIN_SKIP } from '@metad/kv-store/internal';
 import type { ClusterRecord } from '../../access/cluster-record.ts';
-import { CommandError, conflict, unavailable } from '../../framework/command-error.ts';
+import { type CommandError, conflict, unavailable } from '../../framework/command-error.ts';
 import {
   describeSurvey,
   isRelated,
