@@ -196,6 +196,24 @@ func TestSetsTheOwnerAndTheMode(t *testing.T) {
 	}
 }
 
+func TestAnOwnerAndAGroupCanBeNames(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("named", showX, `owner = "daemon"`, `group = "daemon"`)
+	g.resource("both", showX, `owner = "daemon"`, "uid = 12")
+	g.resource("unknown", showX, `group = "no-such-group"`)
+	g.mustFail(g.once())
+	g.untilLog("unknown group no-such-group; create the group")
+	g.expectFiles("out/unknown")
+	for name, want := range map[string]attributes{"named": {0o644, 1, 1}, "both": {0o644, 12, 0}} {
+		if got, err := readDestination("out/" + name); err != nil || got.attributes != want {
+			t.Errorf("%s has %v, %v; want %v", name, got, err, want)
+		}
+	}
+}
+
 func TestADestinationThatIsAFolderFailsTheInstall(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX)

@@ -36,7 +36,7 @@ func (t *target) prepare(ctx context.Context, c *change) (isReady bool) {
 	}
 	// The error is harmless. Without the marker, the next start still removes the staged copy, unless its resource is gone.
 	_ = a.staged.Add(t.Dest)
-	staged, err := c.wanted.stage(t.Dest, a.log)
+	staged, err := c.wanted.stage(t.Dest)
 	d := &draft{file: c.wanted, staged: staged, progress: a.progress, failure: failedAt(client.Install, err)}
 	if a.drafts[t] = d; err != nil || t.CheckCmd == "" {
 		return true

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -56,7 +55,7 @@ func (f file) hasContentOf(other *file) bool {
 }
 
 // stage writes the file beside its destination, because a rename is atomic only within one file system.
-func (f file) stage(dest string, log *slog.Logger) (staged string, err error) {
+func (f file) stage(dest string) (staged string, err error) {
 	if err := durable.MkdirAll(filepath.Dir(dest), 0o755); err != nil {
 		return "", err
 	}
@@ -64,14 +63,13 @@ func (f file) stage(dest string, log *slog.Logger) (staged string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// This is only a warning: a container may not be allowed to set labels, and must still be able to update its files.
-	if err := copyXattr(dest, out.Name(), selinuxLabel); err != nil {
-		log.Warn("cannot copy the SELinux label to the new file; if a service needs it, set it in reload_cmd", "dest", dest, "error", err)
-	}
-	// Copy the ACL before the mode is set, because setting an ACL changes the mode. With another ACL, the same mode could
-	// give other users access.
-	if err := copyXattr(dest, out.Name(), posixACL); err != nil {
-		return "", errors.Join(fmt.Errorf("cannot copy the ACL of %s: %w", dest, err), out.Close(), os.Remove(out.Name()))
+	// Copy the ACL before the mode is set, because setting an ACL changes the mode. With another ACL or label, the same mode
+	// could give others access.
+	for _, name := range []string{selinuxLabel, posixACL} {
+		if err := copyXattr(dest, out.Name(), name); err != nil {
+			err = fmt.Errorf("cannot copy the attribute %s of %s: %w; let the agent set it, or delete the file", name, dest, err)
+			return "", errors.Join(err, out.Close(), os.Remove(out.Name()))
+		}
 	}
 	if err := f.writeAndClose(out); err != nil {
 		return "", errors.Join(err, os.Remove(out.Name()))

@@ -36,7 +36,7 @@ func TestASettingAboveTheTableFailsItsResource(t *testing.T) {
 
 func TestSettingsOfOtherForksAreIgnored(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
-	g.resource("a", "a", "owner = 'www'", "group = 'www'", "desc = 'x'", "output_format = 'json'", "debounce = '2s'",
+	g.resource("a", "a", "desc = 'x'", "output_format = 'json'", "debounce = '2s'",
 		"min_reload_interval = '9s'", "[backend]", "nodes = []")
 	g.must(g.once())
 	g.expectFile("out/a", "a")

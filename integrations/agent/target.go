@@ -111,9 +111,13 @@ func (t *target) plan() (*change, *failure) {
 	if err != nil {
 		return nil, &failure{client.Install, err}
 	}
+	uid, gid, err := t.IDs()
+	if err != nil {
+		return nil, &failure{client.Install, err}
+	}
 	t.template, t.fileChecks = fingerprintOf(t.Src), render.FileChecks{}
 	content, renderErr := contentOf(t.Resource, values, &t.lastRender, t.fileChecks)
-	c := &change{old: old, wanted: t.fileWith(content, old)}
+	c := &change{old: old, wanted: t.fileWith(content, old, uid, gid)}
 	denied := t.accessError()
 	// An unregistered machine can still get a file from the template's defaults, but a machine that is locked out cannot.
 	isUsable := renderErr == nil && (denied == nil || (denied == errUnknown && t.mayUseDefaults(values)))
@@ -136,8 +140,8 @@ func (t *target) plan() (*change, *failure) {
 	return c, nil
 }
 
-func (t *target) fileWith(content []byte, old *file) file {
-	wanted := file{content, attributes{0o644, t.UID, t.GID}}
+func (t *target) fileWith(content []byte, old *file, uid, gid int) file {
+	wanted := file{content, attributes{0o644, os.Geteuid(), os.Getegid()}}
 	if t.Mode != nil {
 		wanted.mode = *t.Mode
 	} else if old != nil {
@@ -145,12 +149,13 @@ func (t *target) fileWith(content []byte, old *file) file {
 	}
 	if t.skipsReload(wanted, old) {
 		// The command may have set the owner, and will not run to set it again.
-		if !t.HasUID {
-			wanted.uid = old.uid
-		}
-		if !t.HasGID {
-			wanted.gid = old.gid
-		}
+		wanted.uid, wanted.gid = old.uid, old.gid
+	}
+	if uid != -1 {
+		wanted.uid = uid
+	}
+	if gid != -1 {
+		wanted.gid = gid
 	}
 	return wanted
 }

@@ -27,7 +27,13 @@ func copyXattr(from, to, name string) error {
 	case err != nil || bytes.Equal(present, wanted):
 		return err
 	case wanted != nil:
-		return syscall.Setxattr(to, name, wanted, 0)
+		err := syscall.Setxattr(to, name, wanted, 0)
+		// A container may not set labels, but its new file usually differs only in the SELinux user, which grants no access.
+		_, wantedRest, _ := bytes.Cut(wanted, []byte(":"))
+		if name == selinuxLabel && len(wantedRest) > 0 && bytes.HasSuffix(present, wantedRest) {
+			return nil
+		}
+		return err
 	case name == posixACL:
 		return syscall.Removexattr(to, name)
 	}

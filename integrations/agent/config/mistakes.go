@@ -10,7 +10,7 @@ import (
 // This file finds the mistakes that confd accepts, although they produce a wrong file.
 
 // `dest` is not listed, because a resource without it is invalid anyway.
-var optionalSettings = []string{"src", "prefix", "keys", "mode", "uid", "gid", "check_cmd", "reload_cmd", "reload_timeout", "reload_retry"}
+var optionalSettings = []string{"src", "prefix", "keys", "mode", "uid", "gid", "owner", "group", "check_cmd", "reload_cmd", "reload_timeout", "reload_retry"}
 
 // The settings of confd.toml that decide which files get which data, and when.
 var decisiveSettings = []string{

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
+	"os/user"
 	"path"
 	"path/filepath"
 	"strconv"
@@ -30,12 +30,13 @@ type Resource struct {
 	Prefix string
 	Keys   []string
 	// If nil, an existing destination keeps its mode.
-	Mode     *fs.FileMode
+	Mode *fs.FileMode
+	// -1 if the resource file does not set them.
 	UID, GID int
-	// Whether the resource file sets `uid` and `gid`.
-	HasUID, HasGID bool
-	CheckCmd       string
-	ReloadCmd      string
+	// Names, which apply only without UID and GID.
+	Owner, Group string
+	CheckCmd     string
+	ReloadCmd    string
 	// The time limit of ReloadCmd, which may be command.NoLimit.
 	ReloadTimeout time.Duration
 	// Whether ReloadCmd runs again after it has failed or was interrupted.
@@ -50,6 +51,7 @@ type resourceTable struct {
 	Src, Dest, Prefix, Mode string
 	Keys                    []string
 	UID, GID                int
+	Owner, Group            string
 	CheckCmd                string `toml:"check_cmd"`
 	ReloadCmd               string `toml:"reload_cmd"`
 	// A string, or the number 0.
@@ -78,8 +80,7 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	if t.Dest == "" {
 		return r, errors.New("[template] needs dest")
 	}
-	r = Resource{UID: t.UID, GID: t.GID, CheckCmd: t.CheckCmd, ReloadCmd: t.ReloadCmd, ReloadRetry: t.ReloadRetry}
-	r.HasUID, r.HasGID = t.UID != -1, t.GID != -1
+	r = Resource{UID: t.UID, GID: t.GID, Owner: t.Owner, Group: t.Group, CheckCmd: t.CheckCmd, ReloadCmd: t.ReloadCmd, ReloadRetry: t.ReloadRetry}
 	if r.ReloadTimeout, err = t.reloadTimeout(settings); err != nil {
 		return r, err
 	}
@@ -90,12 +91,6 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	if t.Src != "" {
 		r.Src = filepath.Join(settings.ConfDir, "templates", t.Src)
 		r.RealSrc = realPath(r.Src)
-	}
-	if r.UID == -1 {
-		r.UID = os.Geteuid()
-	}
-	if r.GID == -1 {
-		r.GID = os.Getegid()
 	}
 	if t.Mode != "" {
 		bits, err := parseMode(t.Mode)
@@ -110,6 +105,27 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	r.Dest, err = filepath.Abs(t.Dest)
 	r.RealDest = RealDest(r.Dest)
 	return r, err
+}
+
+// IDs returns the destination's user and group, or -1 for one that is not set. The names are looked up each time, because
+// a package may create them after the agent has started.
+func (r Resource) IDs() (uid, gid int, err error) {
+	uid, gid = r.UID, r.GID
+	if uid == -1 && r.Owner != "" {
+		found, err := user.Lookup(r.Owner)
+		if err != nil {
+			return 0, 0, fmt.Errorf("%s: %w; create the user, or set uid instead of owner", r.Name, err)
+		}
+		uid, _ = strconv.Atoi(found.Uid)
+	}
+	if gid == -1 && r.Group != "" {
+		found, err := user.LookupGroup(r.Group)
+		if err != nil {
+			return 0, 0, fmt.Errorf("%s: %w; create the group, or set gid instead of group", r.Name, err)
+		}
+		gid, _ = strconv.Atoi(found.Gid)
+	}
+	return uid, gid, nil
 }
 
 // parseMode reads a number without a leading zero as octal, as chmod does. confd reads it as decimal, which turns "755" into

@@ -69,9 +69,9 @@ func TestNamesAMistakeBeforeAnyRequest(t *testing.T) {
 }
 
 func TestMetadataForgesNoLineOfTheLog(t *testing.T) {
-	files := map[string]string{"conf.d/z.toml": resource + "dest='z'\nowner='www'\ncheck_cmd='cat {{.src}}; false'"}
+	files := map[string]string{"conf.d/z.toml": resource + "dest='z'\ndesc='x'\ncheck_cmd='cat {{.src}}; false'"}
 	code, log := runOnce(t, startNode(t).URL, files)
-	if code != exitFailure || !strings.Contains(log, `a\nlevel=FORGED`) || !strings.Contains(log, "setting=template.owner") {
+	if code != exitFailure || !strings.Contains(log, `a\nlevel=FORGED`) || !strings.Contains(log, "setting=template.desc") {
 		t.Fatalf("exit code %d: %s", code, log)
 	}
 }
