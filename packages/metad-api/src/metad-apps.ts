@@ -70,6 +70,7 @@ import { IdentityTokens } from './features/identity/requests/identity-tokens.ts'
 import { identityRoutes } from './features/identity/routes/identity-routes.ts';
 import type { TokenSigner } from './features/identity/token-claims.ts';
 import { IsolationWarnings } from './features/isolation/isolation-warnings.ts';
+import { WideReaders } from './features/isolation/wide-readers.ts';
 import { type LeaseParts, leaseRoutes } from './features/leases/lease-routes.ts';
 import { LeaseWaits } from './features/leases/lease-waits.ts';
 import { networkRoutes } from './features/network-settings/network-routes.ts';
@@ -278,6 +279,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const historyWaits = new HistoryWaits(core);
   const historyIndexes = new HistoryIndexes(core.feed);
   const leaseWaits = new LeaseWaits(core);
+  const wideReaders = new WideReaders(feed);
   const routeParts: RouteParts = {
     ...parts,
     restoreHold,
@@ -288,7 +290,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     rolloutWaits: new RolloutWaits(core),
     historyIndexes,
     leaseWaits,
-    isolationWarnings: new IsolationWarnings(feed),
+    wideReaders,
+    isolationWarnings: new IsolationWarnings(feed, wideReaders),
     scans: new Scans(replica.state, feed),
     reviewWrite: (write) => reviewWrite(write, routeParts),
     preview: (write) => preview(write, routeParts),
@@ -374,6 +377,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 }
 
 interface RouteParts extends DeliveryParts, GatewayParts, LeaseParts, SessionRouteParts {
+  readonly wideReaders: WideReaders;
   readonly isolationWarnings: IsolationWarnings;
   readonly historyWaits: HistoryWaits;
   readonly historyIndexes: HistoryIndexes;

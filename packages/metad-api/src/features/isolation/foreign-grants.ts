@@ -21,7 +21,7 @@ import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import { type Network, readNetwork } from '../networks/networks.ts';
 import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
-import { grantOf } from './wide-readers.ts';
+import { grantOf, type WideReaders } from './wide-readers.ts';
 
 const PATH_OF = { host: dataPathOf, profile: profilePathOf };
 const KINDS = ['host', 'profile'] as const;
@@ -31,7 +31,11 @@ type Read = readonly [kind: Kind, name: string];
 interface Machine {
   readonly name: string | undefined;
   readonly host: HostRecord | undefined;
+  /** The tenant in the host's record, and the tenant that applies. */
+  readonly own: string;
   readonly tenant: string;
+  /** The machine and its tenant, for a message. */
+  readonly reader: string;
 }
 
 /** What an operation grants to a host, or to an address or a range. Undefined parts stay as they are. */
@@ -43,7 +47,8 @@ type Granted = { readonly [Part in keyof Grant]?: Grant[Part] | undefined } & {
 
 /**
  * Finds a rule, a mapping target, a profile or an address in a write that newly shows one tenant's host or profile to
- * a machine of another tenant, or of none. What the machine had before is accepted again.
+ * a machine of another tenant, or of none. What the machine had before is accepted again. It also finds a tenant's new
+ * host whose name is in such a machine's rules or mapping.
  *
  * This check precedes the proposal, and looks only at what the write specifies. The isolation warnings report the rest.
  */
@@ -81,13 +86,18 @@ export class ForeignGrants {
   }
 
   /** Returns at most one refusal, with the index of its operation. */
-  *find(feed: ChangeFeed): Steps<[Problem, number][]> {
+  *find(feed: ChangeFeed, readers: WideReaders): Steps<[Problem, number][]> {
     const meter = new StepMeter();
     for (const [at, one] of this.#operations.entries()) {
       const offer = one.type === 'setNetwork' ? feed.read((view) => this.#findOffer(view, one)) : null;
       if (offer !== null) return [[offer, at]];
+      const claimed = one.type === 'putHost' && one.tenant ? one.name : null;
+      if (claimed !== null) yield* readers.update();
       for (const granted of grantsIn(one)) {
-        const message = feed.read((view) => this.#describe(view, granted));
+        const message = feed.read(
+          (view) =>
+            this.#describe(view, granted) ?? (claimed && this.#describeReader(view, claimed, readers)),
+        );
         const advice = 'to allow that, use a batch with "expose": true';
         if (message !== null) return [[advised({ reason: 'conflict', message }, advice, 'exposeTenant'), at]];
         if (meter.shouldYieldAfter(QUERY_COST)) yield;
@@ -96,30 +106,48 @@ export class ForeignGrants {
     return [];
   }
 
-  #describe(view: StateView, granted: Granted): string | null {
+  /** The machine that gets a grant, with the tenant that it has after the write. */
+  #machineOf(view: StateView, granted: Granted): Machine {
     const [registry, [client = '']] = [view.registry(), granted.clients];
     const name = granted.host ?? this.#hosts.get(client) ?? registry.binding(client)?.host;
     const host = name === undefined ? undefined : registry.host(name);
     const own = (name && (this.#tenants.get(dataPathOf(name)) ?? host?.tenant)) || '';
-    const [networks, entered] = [host ? allNetworksOf(host) : [], granted.clients.map(networkNameOf)];
+    const networks = new Set([...granted.clients.map(networkNameOf), ...(host ? allNetworksOf(host) : [])]);
     const profiles = granted.profiles ?? host?.profiles ?? [];
     // As in `tenantOfHost`, a machine without a tenant has that of its network, or else of its profiles.
     const tenant =
       own ||
-      [...new Set([...entered, ...networks])].map((one) => tenantOfNetwork(registry, one)).find(Boolean) ||
+      [...networks].map((one) => tenantOfNetwork(registry, one)).find(Boolean) ||
       profiles.map((one) => this.#tenantOf(view, 'profile', one)).find(Boolean) ||
       '';
     const reader = `${name ? `the host ${quote(name)}` : client} has ${tenant ? `the tenant ${quote(tenant)}` : 'no tenant'}`;
+    return { name, host, own, tenant, reader };
+  }
+
+  /** Describes a machine of another tenant whose earlier grant specifies the name that a tenant's host now takes. */
+  #describeReader(view: StateView, name: string, readers: WideReaders): string | null {
+    const [tenant, present] = [this.#tenantOf(view, 'host', name), view.registry().host(name)];
+    if (present && [tenant, ''].includes(present.tenant)) return null;
+    for (const one of readers.naming(name)) {
+      const machine = this.#machineOf(view, { clients: [one.name] });
+      if (machine.tenant !== tenant)
+        return `${machine.reader}, but its existing rules or mapping would show ${quote(dataPathOf(name))} of the tenant ${quote(tenant)}`;
+    }
+    return null;
+  }
+
+  #describe(view: StateView, granted: Granted): string | null {
+    const machine = this.#machineOf(view, granted);
+    const { host, own, tenant, reader } = machine;
+    const [networks, entered] = [host ? allNetworksOf(host) : [], granted.clients.map(networkNameOf)];
     for (const network of own ? entered.filter((one) => !networks.includes(one)) : []) {
       const other = readNetwork(view, network)?.tenant;
       if (other && other !== own)
         return `${reader}, but a machine in the network ${quote(network)} of the tenant ${quote(other)} would read its data`;
     }
-    const added = profiles.filter((one) => !host?.profiles?.includes(one));
+    const added = (granted.profiles ?? []).filter((one) => !host?.profiles?.includes(one));
     const profile = added.find((one) => ![tenant, ''].includes(this.#tenantOf(view, 'profile', one)));
-    const read: Read | null = profile
-      ? ['profile', profile]
-      : this.#findRead(view, granted, { name, host, tenant });
+    const read: Read | null = profile ? ['profile', profile] : this.#findRead(view, granted, machine);
     return (
       read &&
       `${reader}, but would read ${quote(PATH_OF[read[0]](read[1]))} of the tenant ${quote(this.#tenantOf(view, ...read))}`

@@ -11,7 +11,7 @@ import { lostProtection } from './lost-protection.ts';
 import { newMachines } from './new-machines.ts';
 import { implicitHostOf, StateAfterWrite } from './state-after-write.ts';
 import { describeOwner, describeRead, describeReader, JoinedWarnings } from './warning-texts.ts';
-import { WideReaders } from './wide-readers.ts';
+import type { WideReaders } from './wide-readers.ts';
 
 const MAX_WARNINGS = 10;
 /** The cost of checking one grant, in the unit of `StepMeter`. */
@@ -57,9 +57,9 @@ export class IsolationWarnings {
   readonly #readers: WideReaders;
   readonly #ended: EndedHosts;
 
-  constructor(feed: ChangeFeed) {
+  constructor(feed: ChangeFeed, readers: WideReaders) {
     this.#feed = feed;
-    this.#readers = new WideReaders(feed);
+    this.#readers = readers;
     this.#ended = new EndedHosts(feed);
   }
 

@@ -18,7 +18,7 @@ const KINDS = ['address', 'unnamed', 'range'] as const;
 
 /**
  * An index of the wide readers: addresses and ranges that can read the data of a host other than their own. Most clusters
- * have few. The isolation warnings query it when a host's data get another owner.
+ * have few. The isolation checks query it when a host's data get another owner.
  *
  * The index is built at its first use, and then follows the change feed. It is only in memory, so it adds nothing to
  * the stored format.
@@ -58,6 +58,11 @@ export class WideReaders {
       });
       if (this.#unread.size + this.#changed.size > 0) yield;
     }
+  }
+
+  /** Yields the readers whose grants specify the host's name, instead of covering all hosts. */
+  *naming(host: string): Generator<Reader> {
+    for (const readers of this.#byHost.get(host)?.values() ?? []) yield* readers.values();
   }
 
   /**

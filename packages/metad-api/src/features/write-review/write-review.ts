@@ -16,6 +16,7 @@ import { ForeignGrants } from '../isolation/foreign-grants.ts';
 import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
 import { refuseLosingRule } from '../isolation/losing-rules.ts';
+import type { WideReaders } from '../isolation/wide-readers.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -24,6 +25,7 @@ const SHOWS_MORE =
   'this lets a machine read previously forbidden data, or data of another network or tenant; an operator can check it with metadctl explain';
 
 interface ReviewParts extends DeliveryParts {
+  readonly wideReaders: WideReaders;
   readonly isolationWarnings: IsolationWarnings;
   readonly gatewayWatch: GatewayWatch;
 }
@@ -77,7 +79,8 @@ async function findLeak({ plan, mayReadRules }: WriteToReview, parts: ReviewPart
   const { operations, items } = plan;
   // A sender that may not read rules can grant nothing, and must not learn of tenants.
   if (isUndo(operations) || !mayReadRules) return null;
-  const findForeign = async () => (await inTurns(new ForeignGrants(operations).find(parts.feed)))[0] ?? null;
+  const findForeign = async () =>
+    (await inTurns(new ForeignGrants(operations).find(parts.feed, parts.wideReaders)))[0] ?? null;
   // The original API uses overridden rules as exceptions, so its own route only warns of them.
   const isOriginal = items === undefined && operations[0]?.type === 'setRules';
   let found = plan.isLiteral || isOriginal ? null : refuseLosingRule(operations);

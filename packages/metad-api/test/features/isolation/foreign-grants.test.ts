@@ -102,6 +102,29 @@ test('removing the rules that hide a foreign target needs expose, unless the tar
   await must('DELETE /v1/rule?hosts=10.0.0.3');
 });
 
+test.for([
+  [`PATCH ${APP}`, { rules: [allow('/nodes/cache/key')] }],
+  [`PATCH ${APP}`, { mapping: { peer: '/nodes/cache' } }],
+  ['PUT /v1/ranges/10.0.1.0/24', { mapping: { peer: '/nodes/cache' } }],
+] as const)('after %s with %j, that name needs expose in another tenant', async ([line, grant]) => {
+  const { must, refused } = await open();
+  const host = { addresses: ['10.0.0.5'], tenant: 'red', data: { key: 'of red' } };
+  await must(line, grant);
+  await refused(409, /would show ".nodes.cache" of the tenant "red"/, 'PUT /v1/hosts/cache', host);
+  await must(BATCH, { do: [{ put: '/v1/hosts/cache', value: host }], expose: true });
+  await must('PUT /v1/hosts/cache', host);
+});
+
+test('a host that its own tenant reads by name can be added, but not handed over without expose', async () => {
+  const { must, refused } = await open();
+  await must(`PATCH ${APP}`, { mapping: { peer: '/nodes/cache' } });
+  await must('PUT /v1/hosts/cache', { addresses: ['10.0.0.5'], tenant: 'blue' });
+  await refused(409, /"app" has the tenant "blue"/, 'PATCH /v1/hosts/cache', {
+    tenant: 'red',
+    takeData: true,
+  });
+});
+
 test('a tenant that the same batch sets is protected', async () => {
   const hosts = [
     { put: '/v1/hosts/a', value: { addresses: [], tenant: 'blue', rules: [allow('/nodes')] } },
