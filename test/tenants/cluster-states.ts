@@ -11,7 +11,12 @@ import { sendAsGateway } from '../../packages/metad-api/test/support/gateway-clu
 import { newGatewayKey } from '../../packages/metad-api/test/support/gateway-node.ts';
 import { InProcessReplica } from '../../packages/metad-api/test/support/in-process-replica.ts';
 import { HEALTHY } from '../../packages/metad-api/test/support/test-gateway.ts';
-import { askManage, JSON_TYPE, ManualClock } from '../../packages/metad-api/test/support/test-node.ts';
+import {
+  askManage,
+  JSON_TYPE,
+  ManualClock,
+  stopSchedulerClock,
+} from '../../packages/metad-api/test/support/test-node.ts';
 import { Database } from '../harness/sqlite.ts';
 import type { rowsOf } from './gateways.ts';
 
@@ -56,6 +61,7 @@ export class Node {
   #loaded: Rows | undefined;
 
   constructor() {
+    stopSchedulerClock();
     this.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
     const parts = { replica: this.replica, clock: this.#clock, settings: DEFAULT_METAD_SETTINGS };
     this.apps = createMetadApps({ ...parts, barrierSpacingMs: 0 });

@@ -13,7 +13,7 @@ import { createMetadApps, type MetadApps, type MetadDependencies } from '../../s
 import { newGatewayKey } from './gateway-node.ts';
 import { InProcessReplica } from './in-process-replica.ts';
 import { HEALTHY } from './test-gateway.ts';
-import { askManage, JSON_TYPE, ManualClock, settle } from './test-node.ts';
+import { askManage, JSON_TYPE, ManualClock, settle, stopSchedulerClock } from './test-node.ts';
 
 export const TICK_MS = 5000;
 export const [VOTERS, LEARNER] = [[1, 2], 3] as const;
@@ -57,6 +57,7 @@ export class GatewayCluster {
 
   constructor(parts: Partial<MetadDependencies> = {}) {
     this.#parts = parts;
+    stopSchedulerClock();
     this.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
     this.restart(...NODES);
     onTestFinished(() => {

@@ -39,6 +39,17 @@ export class ManualClock implements Clock {
   }
 }
 
+/**
+ * Stops the scheduler's clock until the test ends. On a slow machine, the scheduler would otherwise queue reads, and a
+ * jump of a `ManualClock` would make them late.
+ */
+export function stopSchedulerClock(): void {
+  scheduler.clock = { now: () => 0 };
+  onTestFinished(() => {
+    scheduler.clock = REAL_CLOCK;
+  });
+}
+
 export interface Sent {
   readonly client?: string;
   readonly method?: string;

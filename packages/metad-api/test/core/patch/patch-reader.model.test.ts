@@ -1,17 +1,16 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import { mergePatch } from '../../../../../test/harness/merge-patch.ts';
 import { REASSIGNED } from '../../../src/core/http/problem.ts';
-import { scheduler } from '../../../src/core/scheduler.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { createMetadApps, type MetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { withNetworks } from '../../support/network-clients.ts';
 import { MULTI_BYTE, useSmallBuffers } from '../../support/small-buffers.ts';
-import { askMetadata, ManualClock, settle } from '../../support/test-node.ts';
+import { askMetadata, ManualClock, settle, stopSchedulerClock } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
 import { PATCH_WORLDS, WORLDS, type World } from '../../support/wait-worlds.ts';
 
@@ -43,9 +42,7 @@ test.for([...PATCH_WORLDS, ...WORLDS])(
   async (world) => {
     const totals = { patches: 0, nulls: 0 };
     const buffers = useSmallBuffers();
-    // On a slow machine, reads would otherwise be queued, and the step `timeout` would make them late.
-    const clock = vi.spyOn(scheduler.clock, 'now').mockReturnValue(0);
-    onTestFinished(() => clock.mockRestore());
+    stopSchedulerClock();
     await fc.assert(
       fc.asyncProperty(world.start, stepsIn(world), async (start, steps) => {
         buffers.next();

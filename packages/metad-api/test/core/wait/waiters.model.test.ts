@@ -1,9 +1,8 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
-import { beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
-import { scheduler } from '../../../src/core/scheduler.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
 import { envelopeOf, Followers, KINDS } from '../../support/followers.ts';
@@ -16,16 +15,13 @@ import {
   ManualClock,
   NOT_FOUND,
   settle,
+  stopSchedulerClock,
   versionOf,
 } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
 import { WORLDS, type World } from '../../support/wait-worlds.ts';
 
-// On a slow machine, reads would otherwise be queued, and a jump of the node's clock would make them late.
-beforeEach(() => {
-  const clock = vi.spyOn(scheduler.clock, 'now').mockReturnValue(0);
-  return () => clock.mockRestore();
-});
+beforeEach(stopSchedulerClock);
 
 interface Asking {
   readonly type: 'wait' | 'follow' | 'revalidate';
