@@ -341,7 +341,7 @@ test(
   },
 );
 
-test.for(['--manage_token', '--cluster_token'])(
+test.for(isLong ? ['--manage_token', '--cluster_token'] : ['--manage_token'])(
   'a cluster with only %s is healthy after each node is upgraded',
   ROLLING,
   async (flag) => {

@@ -12,7 +12,7 @@ import { PROFILES, WORLDS, type World } from '../../../support/wait-worlds.ts';
 
 // Rollouts against what guests really got, under random writes, reads, leases and restarts.
 
-const RUNS = isLong ? { numRuns: 150 } : { numRuns: 10, seed: 55 };
+const RUNS = isLong ? { numRuns: 150 } : { numRuns: 5, seed: 55 };
 const CLAIM_RUNS = isLong ? { numRuns: 30 } : { numRuns: 3, seed: 58 };
 const AGENT_RUNS = isLong ? { numRuns: 300 } : { numRuns: 10, seed: 70 };
 const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k', '/self/profile'];
