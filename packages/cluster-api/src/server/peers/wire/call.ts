@@ -1,29 +1,29 @@
-import { type Obstacle, version, type WriteResult } from '@metad/kv-store';
+import { type Obstacle, type Version, version, type WriteResult } from '@metad/kv-store';
 import {
   CONFLICT_CAUSES,
+  type HostConflict,
   isRecordKind,
   type Tag,
-  WireError,
   type WireReader,
 } from '@metad/kv-store/internal';
+import type { LogId, LogIndex, Membership, NodeId, Term } from '@metad/raft-core';
 import {
-  type LogId,
-  type LogIndex,
-  logIndex,
-  type Membership,
-  type NodeId,
-  type Term,
-  term,
-  unreachable,
-} from '@metad/raft-core';
-import {
+  BYTES,
+  type Codec,
+  INTEGER,
+  inlined,
+  listOf,
+  malformed,
+  mapped,
+  named,
+  nullable,
+  oneOf,
+  plain,
   readList,
-  readLogId,
-  readMembership,
-  readNodeId,
-  writeLogId,
-  writeMembership,
-} from './record-codec.ts';
+  TEXT,
+  trailing,
+} from './codec.ts';
+import { INDEX, LOG_ID, MEMBERSHIP, NODE_ID, TERM } from './record-codec.ts';
 
 // Calls are the requests that a node sends to the leader: writes and membership changes. This file has their types and
 // their encoding. The `type` strings are sent, so they must not change.
@@ -62,14 +62,15 @@ export interface ChangeBasis {
 }
 
 /** An operator's change of the members or the leader. The leader refuses it if `basedOn` is out of date. */
-export type MemberChange = { readonly basedOn?: ChangeBasis } & (
+export type MemberChange = { readonly basedOn?: ChangeBasis } & BareChange;
+
+type BareChange =
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
   | { readonly type: 'moveMembers'; readonly addresses: ReadonlyMap<NodeId, string> }
   /** If `to` is null, the leader chooses the target. */
-  | { readonly type: 'transferLeader'; readonly to: NodeId | null }
-);
+  | { readonly type: 'transferLeader'; readonly to: NodeId | null };
 
 /**
  * Waits until the committed entry at `index` is applied. Only sent from `HANDOVER_LEVEL` on.
@@ -126,262 +127,120 @@ export type CallError =
   /** The node to add or promote could not be reached, or does not catch up. */
   | { readonly type: 'unreachable'; readonly message: string };
 
-/** Encoded as `[type, …fields]`. Calls are rare, so their types are written as names. */
-export function writeCall(call: Call): unknown[] {
-  if ('basedOn' in call && call.basedOn !== undefined) {
-    const { basedOn, ...change } = call;
-    return ['basedOn', basedOn.term, basedOn.index, writeCall(change)];
-  }
-  switch (call.type) {
-    case 'propose': {
-      const { type, command, ticket } = call;
-      return ticket
-        ? [type, command, ticket.origin, ticket.serial, ticket.term, ticket.oldest]
-        : [type, command];
-    }
-    case 'addLearner':
-      return [call.type, call.node, call.addr];
-    case 'admitLearner':
-      return [call.type, call.key, call.invitationKey, call.label, call.level];
-    case 'awaitApplied':
-    case 'awaitAppliedByAll':
-      return [call.type, call.index];
-    case 'removeLearner':
-      return [call.type, call.node];
-    case 'changeMembership':
-      return [call.type, call.voters];
-    case 'moveMembers':
-      return [call.type, [...call.addresses]];
-    case 'transferLeader':
-      return [call.type, call.to];
-    default:
-      return unreachable(call);
-  }
+/** A change with a basis is sent inside a call of its own type. */
+type BasedChange = { readonly type: 'basedOn'; readonly basedOn: ChangeBasis; readonly change: BareChange };
+
+const ADDRESSES: Codec<ReadonlyMap<NodeId, string>> = {
+  write: (addresses) => [...addresses],
+  read: (reader) => new Map(readList(reader, readAddress)),
+};
+
+function readAddress(reader: WireReader): [NodeId, string] {
+  reader.tuple(2);
+  return [NODE_ID.read(reader), reader.string()];
 }
 
-/** Throws a {@link WireError} unless a complete, well-formed call comes next. */
-export function readCall(reader: WireReader): Call {
-  const head = readType(reader);
-  if (head.type !== 'basedOn' || head.fields !== 3) return readFields(reader, head);
-  const basedOn = { term: reader.integer(), index: reader.integer() };
-  const call = readFields(reader, readType(reader));
-  if (call.type === 'propose' || call.type === 'admitLearner' || 'index' in call)
-    throw unknownTypeError('call', head.type, head.fields);
-  return { ...call, basedOn };
-}
+const CHANGES = {
+  addLearner: { node: NODE_ID, addr: TEXT },
+  removeLearner: { node: NODE_ID },
+  changeMembership: { voters: listOf(NODE_ID) },
+  moveMembers: { addresses: ADDRESSES },
+  transferLeader: { to: nullable(NODE_ID) },
+};
 
-function readFields(reader: WireReader, { type, fields }: ReturnType<typeof readType>): Call {
-  if (type === 'propose' && fields === 1) return { type, command: reader.binary() };
-  if (type === 'propose' && fields === 5)
-    return { type, command: reader.binary(), ticket: readTicket(reader) };
-  if (type === 'addLearner' && fields === 2) return { type, node: readNodeId(reader), addr: reader.string() };
-  if (type === 'admitLearner' && fields === 4) {
-    const [key, invitationKey, label] = [reader.string(), reader.string(), reader.string()];
-    return { type, key, invitationKey, label, level: reader.integer() };
-  }
-  if ((type === 'awaitApplied' || type === 'awaitAppliedByAll') && fields === 1)
-    return { type, index: logIndex(reader.integer()) };
-  if (type === 'removeLearner' && fields === 1) return { type, node: readNodeId(reader) };
-  if (type === 'changeMembership' && fields === 1) {
-    return { type, voters: readList(reader, () => readNodeId(reader)) };
-  }
-  if (type === 'moveMembers' && fields === 1) return { type, addresses: new Map(readAddresses(reader)) };
-  if (type === 'transferLeader' && fields === 1) {
-    return { type, to: reader.skipNil() ? null : readNodeId(reader) };
-  }
-  throw unknownTypeError('call', type, fields);
-}
+const WIRE_CALL = named<Exclude<Call, MemberChange> | BareChange | BasedChange>('call', {
+  ...CHANGES,
+  basedOn: {
+    basedOn: inlined<ChangeBasis>({ term: INTEGER, index: INTEGER }),
+    change: named<BareChange>('change', CHANGES),
+  },
+  propose: {
+    command: BYTES,
+    ticket: trailing(inlined<Ticket>({ origin: INTEGER, serial: INTEGER, term: TERM, oldest: INTEGER })),
+  },
+  admitLearner: { key: TEXT, invitationKey: TEXT, label: TEXT, level: INTEGER },
+  awaitApplied: { index: INDEX },
+  awaitAppliedByAll: { index: INDEX },
+});
 
-function readTicket(reader: WireReader): Ticket {
-  return {
-    origin: reader.integer(),
-    serial: reader.integer(),
-    term: term(reader.integer()),
-    oldest: reader.integer(),
-  };
-}
+export const CALL = mapped(
+  WIRE_CALL,
+  (call: Call) =>
+    'basedOn' in call && call.basedOn
+      ? { type: 'basedOn' as const, basedOn: call.basedOn, change: call }
+      : call,
+  (call): Call => (call.type === 'basedOn' ? { ...call.change, basedOn: call.basedOn } : call),
+);
 
-function readAddresses(reader: WireReader): [NodeId, string][] {
-  return readList(reader, () => {
-    reader.tuple(2);
-    return [readNodeId(reader), reader.string()];
-  });
-}
-
-/** Encoded as `[type, …fields]`. */
-export function writeCallOutcome(outcome: CallOutcome): unknown[] {
-  switch (outcome.type) {
-    case 'done':
-      return [
-        outcome.type,
-        writeLogId(outcome.logId),
-        writeResult(outcome.result),
-        writeMembership(outcome.membership),
-      ];
-    case 'refused':
-      return [outcome.type, writeCallError(outcome.error)];
-    case 'unknown':
-      return [outcome.type, outcome.message];
-    default:
-      return unreachable(outcome);
-  }
-}
-
-/** Throws a {@link WireError} unless a complete, well-formed outcome comes next. */
-export function readCallOutcome(reader: WireReader): CallOutcome {
-  const { type, fields } = readType(reader);
-  if (type === 'done' && fields === 3) {
-    return {
-      type,
-      logId: readLogId(reader),
-      result: readResult(reader),
-      membership: readMembership(reader),
-    };
-  }
-  if (type === 'refused' && fields === 1) return { type, error: readCallError(reader) };
-  if (type === 'unknown' && fields === 1) return { type, message: reader.string() };
-  throw unknownTypeError('call outcome', type, fields);
-}
-
-function writeResult(result: WriteResult): unknown[] {
-  const fields = [result.type, result.version];
-  switch (result.type) {
-    case 'preconditionFailed':
-      return [...fields, result.precondition];
-    case 'hostConflict':
-      return [...fields, result.conflict.cause, result.conflict.host, result.conflict.address];
-    case 'undoRefused':
-      return [...fields, ...writeObstacle(result.obstacle)];
-    case 'applied':
-      if (result.isUnchanged) return [...fields, UNCHANGED];
-      return result.isFinal ? [...fields, FINAL] : fields;
-    case 'repeated':
-    case 'keyReused':
-      return fields;
-    default:
-      return unreachable(result);
-  }
-}
+/** The reason why an undo was refused, as three strings: the type, and two fields that may be empty. */
+const OBSTACLE = mapped(
+  inlined<{ reason: string; kind: string; name: string }>({ reason: TEXT, kind: TEXT, name: TEXT }),
+  (obstacle: Obstacle) => {
+    if (obstacle.type === 'exposes') return { reason: obstacle.type, kind: 'rules', name: obstacle.host };
+    return { reason: obstacle.type, kind: '', name: '', ...obstacle };
+  },
+  ({ reason: type, kind, name }): Obstacle => {
+    if (type === 'notKept') return { type };
+    if (type === 'exposes') return { type, host: name };
+    const isKind = kind === 'data' || kind === 'mapping' || kind === 'rules' || isRecordKind(kind);
+    if (type === 'overwrites' && isKind) return { type, kind, name };
+    return malformed(`unknown reason for a refused undo: ${JSON.stringify(type.slice(0, 40))}`);
+  },
+);
 
 /** These marks follow the version of a write that can't be undone, or that has changed nothing. */
 const [FINAL, UNCHANGED] = [1, 2];
+type MarkedResult = { readonly type: 'applied'; readonly version: Version; readonly mark?: number };
 
-function readResult(reader: WireReader): WriteResult {
-  const { type, fields } = readType(reader);
-  if (fields === 1 && (type === 'applied' || type === 'repeated' || type === 'keyReused'))
-    return { type, version: version(reader.integer()) };
-  if (fields === 2 && type === 'preconditionFailed')
-    return { type, version: version(reader.integer()), precondition: reader.integer() };
-  if (fields === 2 && type === 'applied') {
-    const [applied, mark] = [version(reader.integer()), reader.integer()];
-    if (mark === FINAL) return { type, version: applied, isFinal: true };
-    if (mark === UNCHANGED) return { type, version: applied, isUnchanged: true };
-  }
-  if (fields === 4 && type === 'undoRefused')
-    return { type, version: version(reader.integer()), obstacle: readObstacle(reader) };
-  if (fields === 4 && type === 'hostConflict') {
-    const [at, causeName, host, address] = [
-      reader.integer(),
-      reader.string(),
-      reader.string(),
-      reader.string(),
-    ];
-    const cause = CONFLICT_CAUSES.find((one) => one === causeName);
-    if (cause !== undefined) return { type, version: version(at), conflict: { cause, host, address } };
-  }
-  throw unknownTypeError('result', type, fields);
-}
+const VERSION = plain((reader) => version(reader.integer()));
+const CONFLICT = inlined<HostConflict>({
+  cause: oneOf(CONFLICT_CAUSES, 'conflict'),
+  host: TEXT,
+  address: TEXT,
+});
 
-/** Encodes the reason why an undo was refused as three strings: the type, and two fields that may be empty. */
-function writeObstacle(obstacle: Obstacle): readonly string[] {
-  switch (obstacle.type) {
-    case 'notKept':
-      return [obstacle.type, '', ''];
-    case 'overwrites':
-      return [obstacle.type, obstacle.kind, obstacle.name];
-    case 'exposes':
-      return [obstacle.type, 'rules', obstacle.host];
-    default:
-      return unreachable(obstacle);
-  }
-}
+const WRITE_RESULT = mapped(
+  named<Exclude<WriteResult, { type: 'applied' }> | MarkedResult>('result', {
+    applied: { version: VERSION, mark: trailing(INTEGER) },
+    repeated: { version: VERSION },
+    keyReused: { version: VERSION },
+    preconditionFailed: { version: VERSION, precondition: INTEGER },
+    hostConflict: { version: VERSION, conflict: CONFLICT },
+    undoRefused: { version: VERSION, obstacle: OBSTACLE },
+  }),
+  (result: WriteResult) => {
+    if (result.type !== 'applied' || !(result.isUnchanged || result.isFinal)) return result;
+    return { ...result, mark: result.isUnchanged ? UNCHANGED : FINAL };
+  },
+  (result): WriteResult => {
+    if (!('mark' in result)) return result;
+    const { mark, ...applied } = result;
+    if (mark === FINAL) return { ...applied, isFinal: true };
+    return mark === UNCHANGED
+      ? { ...applied, isUnchanged: true }
+      : malformed(`unknown mark ${mark} of a result`);
+  },
+);
 
-function readObstacle(reader: WireReader): Obstacle {
-  const [type, kind, name] = [reader.string(), reader.string(), reader.string()];
-  if (type === 'notKept') return { type };
-  if (type === 'exposes') return { type, host: name };
-  if (
-    type === 'overwrites' &&
-    (kind === 'data' || kind === 'mapping' || kind === 'rules' || isRecordKind(kind))
-  )
-    return { type, kind, name };
-  throw new WireError(`unknown reason for a refused undo: ${JSON.stringify(type.slice(0, 40))}`);
-}
+const CALL_ERROR = named<CallError>('call error', {
+  forwardToLeader: { leader: nullable(NODE_ID) },
+  noLink: { message: TEXT },
+  overloaded: {},
+  tooLarge: { maxBytes: INTEGER },
+  stateFull: { maxBytes: INTEGER },
+  disksFull: { nodes: listOf(NODE_ID) },
+  stopping: {},
+  inProgress: { change: LOG_ID },
+  outdated: {},
+  emptyMembership: {},
+  learnerNotFound: { node: NODE_ID },
+  conflict: { message: TEXT },
+  forbidden: { message: TEXT },
+  unreachable: { message: TEXT },
+});
 
-function writeCallError(error: CallError): unknown[] {
-  switch (error.type) {
-    case 'forwardToLeader':
-      return [error.type, error.leader];
-    case 'overloaded':
-    case 'stopping':
-    case 'outdated':
-    case 'emptyMembership':
-      return [error.type];
-    case 'tooLarge':
-    case 'stateFull':
-      return [error.type, error.maxBytes];
-    case 'disksFull':
-      return [error.type, error.nodes];
-    case 'inProgress':
-      return [error.type, writeLogId(error.change)];
-    case 'learnerNotFound':
-      return [error.type, error.node];
-    case 'noLink':
-    case 'conflict':
-    case 'forbidden':
-    case 'unreachable':
-      return [error.type, error.message];
-    default:
-      return unreachable(error);
-  }
-}
-
-function readCallError(reader: WireReader): CallError {
-  const { type, fields } = readType(reader);
-  if (
-    fields === 0 &&
-    (type === 'overloaded' || type === 'stopping' || type === 'outdated' || type === 'emptyMembership')
-  )
-    return { type };
-  if (fields === 1) {
-    switch (type) {
-      case 'forwardToLeader':
-        return { type, leader: reader.skipNil() ? null : readNodeId(reader) };
-      case 'tooLarge':
-      case 'stateFull':
-        return { type, maxBytes: reader.integer() };
-      case 'disksFull':
-        return { type, nodes: readList(reader, () => readNodeId(reader)) };
-      case 'inProgress':
-        return { type, change: readLogId(reader) };
-      case 'learnerNotFound':
-        return { type, node: readNodeId(reader) };
-      case 'noLink':
-      case 'conflict':
-      case 'forbidden':
-      case 'unreachable':
-        return { type, message: reader.string() };
-    }
-  }
-  throw unknownTypeError('call error', type, fields);
-}
-
-/** Starts to read `[type, …fields]`. `fields` is the number of values that follow the type. */
-function readType(reader: WireReader): { readonly type: string; readonly fields: number } {
-  const fields = reader.array() - 1;
-  return { type: reader.string(), fields };
-}
-
-function unknownTypeError(what: string, type: string, fields: number): WireError {
-  return new WireError(`unknown ${what} ${JSON.stringify(type.slice(0, 40))} of ${fields} fields`);
-}
+export const CALL_OUTCOME = named<CallOutcome>('call outcome', {
+  done: { logId: LOG_ID, result: WRITE_RESULT, membership: MEMBERSHIP },
+  refused: { error: CALL_ERROR },
+  unknown: { message: TEXT },
+});

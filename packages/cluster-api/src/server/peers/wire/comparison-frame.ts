@@ -1,6 +1,6 @@
-import { WireError, type WireReader } from '@metad/kv-store/internal';
-import { type LogIndex, logIndex, type NodeId, unreachable } from '@metad/raft-core';
-import { readNodeId } from './record-codec.ts';
+import type { LogIndex, NodeId } from '@metad/raft-core';
+import { FLAG, matching, nullable, numbered } from './codec.ts';
+import { INDEX, NODE_ID } from './record-codec.ts';
 
 /** The result of a consistency check on one node. */
 export interface RowReport {
@@ -43,56 +43,14 @@ export type ComparisonFrame =
   /** Asks the leader for a new version: see `Renewal`. */
   | { readonly type: 'renew' };
 
-const REQUEST = 0;
-const PREPARE = 1;
-const REPORT = 2;
-const REPAIR = 3;
-const REPAIR_WAITS = 4;
-const RENEW = 5;
+const HASH = matching(new RegExp(`^([\\da-f]{64}|${CORRUPT}|${ABSENT})$`));
+const RELEASE = matching(/^[\w.+-]{1,40}$/);
 
-/** Encoded as `[kind, …fields]`. */
-export function writeComparisonFrame(frame: ComparisonFrame): unknown[] {
-  switch (frame.type) {
-    case 'request':
-      return [REQUEST, frame.after, frame.isUrgent, frame.trusted];
-    case 'prepare':
-      return [PREPARE];
-    case 'report':
-      return [REPORT, frame.index, frame.hash, frame.copyOf, frame.release];
-    case 'repair':
-      return [REPAIR, frame.atLeast, frame.release];
-    case 'repairWaits':
-      return [REPAIR_WAITS, frame.reason];
-    case 'renew':
-      return [RENEW];
-    default:
-      return unreachable(frame);
-  }
-}
-
-/** Throws a {@link WireError} unless a complete, well-formed frame comes next. */
-export function readComparisonFrame(reader: WireReader): ComparisonFrame {
-  const fields = reader.array();
-  const kind = fields > 0 ? reader.integer() : -1;
-  const index = () => logIndex(reader.integer());
-  const node = () => (reader.skipNil() ? null : readNodeId(reader));
-  const text = (form: RegExp) => {
-    const found = reader.string();
-    if (!form.test(found))
-      throw new WireError(`a consistency check frame contains a string that does not match ${form}`);
-    return found;
-  };
-  if (kind === REQUEST && fields === 4)
-    return { type: 'request', after: index(), isUrgent: reader.boolean(), trusted: node() };
-  if (kind === PREPARE && fields === 1) return { type: 'prepare' };
-  if (kind === REPORT && fields === 5)
-    return { type: 'report', index: index(), hash: text(HASH), copyOf: node(), release: text(RELEASE) };
-  if (kind === REPAIR && fields === 3) return { type: 'repair', atLeast: index(), release: text(RELEASE) };
-  if (kind === REPAIR_WAITS && fields === 2) return { type: 'repairWaits', reason: text(REASON) };
-  if (kind === RENEW && fields === 1) return { type: 'renew' };
-  throw new WireError(`unknown comparison frame ${kind} of ${fields} fields`);
-}
-
-const HASH = new RegExp(`^([\\da-f]{64}|${CORRUPT}|${ABSENT})$`);
-const RELEASE = /^[\w.+-]{1,40}$/;
-const REASON = /^[ -~]{1,1000}$/;
+export const COMPARISON_FRAME = numbered<ComparisonFrame>('comparison frame', {
+  request: [0, { after: INDEX, isUrgent: FLAG, trusted: nullable(NODE_ID) }],
+  prepare: [1, {}],
+  report: [2, { index: INDEX, hash: HASH, copyOf: nullable(NODE_ID), release: RELEASE }],
+  repair: [3, { atLeast: INDEX, release: RELEASE }],
+  repairWaits: [4, { reason: matching(/^[ -~]{1,1000}$/) }],
+  renew: [5, {}],
+});

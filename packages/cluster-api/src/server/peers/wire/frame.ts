@@ -1,28 +1,28 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
 import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
-import { type LogIndex, logIndex, type Message, unreachable } from '@metad/raft-core';
+import type { LogIndex, Message } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
+import { CALL, CALL_OUTCOME, type Call, type CallOutcome } from './call.ts';
 import {
-  type Call,
-  type CallOutcome,
-  readCall,
-  readCallOutcome,
-  writeCall,
-  writeCallOutcome,
-} from './call.ts';
-import { type ComparisonFrame, readComparisonFrame, writeComparisonFrame } from './comparison-frame.ts';
-import { readMessage, writeMessage } from './message-codec.ts';
-import { readPeerQueryOutcome, writePeerQueryOutcome } from './peer-query-call.ts';
-import { readList } from './record-codec.ts';
-import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
-import { readSpeedReport, type SpeedReport, writeSpeedReport } from './speed-report.ts';
-import {
-  readSigningRequest,
-  readTokenOutcome,
-  type TokenOutcome,
-  writeSigningRequest,
-  writeTokenOutcome,
-} from './token-call.ts';
+  BYTES,
+  checked,
+  FLAG,
+  INTEGER,
+  listOf,
+  mapped,
+  numbered,
+  record,
+  TEXT,
+  trailing,
+  VIEW,
+} from './codec.ts';
+import { COMPARISON_FRAME, type ComparisonFrame } from './comparison-frame.ts';
+import { MESSAGE } from './message-codec.ts';
+import { PEER_QUERY_OUTCOME } from './peer-query-call.ts';
+import { INDEX } from './record-codec.ts';
+import { SNAPSHOT_FRAME, type SnapshotFrame } from './snapshot-frame.ts';
+import { SPEED_REPORT, type SpeedReport } from './speed-report.ts';
+import { SIGNING_REQUEST, TOKEN_OUTCOME, type TokenOutcome } from './token-call.ts';
 
 // The frames of a link (an open connection between two nodes), and their encoding. A frame is a 32-bit length, followed
 // by a msgpack array whose first element is the number of the frame type. Before you change any encoding, see
@@ -77,7 +77,7 @@ export type PeerFrame =
 
 /** Encodes a frame with its length prefix. */
 export function encodeFrame(frame: PeerFrame): Buffer {
-  const bytes = packr.pack(writeFrame(frame), RESERVE_START_SPACE | FRAME_HEADER_BYTES);
+  const bytes = packr.pack(FRAME.write(frame), RESERVE_START_SPACE | FRAME_HEADER_BYTES);
   bytes.writeUInt32BE(bytes.length - FRAME_HEADER_BYTES, 0);
   return bytes;
 }
@@ -108,7 +108,7 @@ function withLastValue(frame: PeerFrame, bytes: Uint8Array): readonly Uint8Array
 /** Decodes the body of a frame. Throws a {@link WireError} if `encodeFrame` can't have written it. */
 export function decodeFrame(body: Uint8Array): PeerFrame {
   const reader = new WireReader(body);
-  const frame = readFrame(reader);
+  const frame = FRAME.read(reader);
   reader.end();
   return frame;
 }
@@ -125,107 +125,34 @@ const EMPTY_BIN_BYTES = 2;
 const BIN16_HEADER = Buffer.from([0xc5, 0, 0]);
 const BIN32_HEADER = Buffer.from([0xc6, 0, 0, 0, 0]);
 
-// The numbers of the frame types.
-const MESSAGES = 0;
-const CALL = 1;
-const ANSWER = 2;
-const PING = 3;
-const SNAPSHOT = 4;
-const DIGESTS = 5;
-const PONG = 6;
-const DISK = 7;
-const TOKEN_CALL = 8;
-const TOKEN_ANSWER = 9;
-const STATUS_CALL = 10;
-const STATUS_ANSWER = 11;
-const PEER_QUERY_CALL = 12;
-const PEER_QUERY_ANSWER = 13;
-const COMPARISON = 14;
-const FRAGMENT = 15;
-const FRAGMENT_RECEIVED = 16;
-const CANCEL = 17;
+const DIGEST_BYTES = 32;
+const DIGEST = mapped(
+  checked(BYTES, ({ length }) => length === DIGEST_BYTES, `a digest must have ${DIGEST_BYTES} bytes`),
+  (hex: string) => Buffer.from(hex, 'hex'),
+  (bytes) => Buffer.from(bytes).toString('hex'),
+);
+const DIGEST_MARK = record<DigestMark>({ index: INDEX, digest: DIGEST, version: trailing(INTEGER) });
 
-function writeFrame(frame: PeerFrame): unknown[] {
-  switch (frame.type) {
-    case 'messages':
-      return [MESSAGES, frame.messages.map(writeMessage)];
-    case 'call':
-      return [CALL, frame.id, writeCall(frame.call)];
-    case 'answer':
-      return [ANSWER, frame.id, writeCallOutcome(frame.outcome)];
-    case 'cancel':
-      return [CANCEL, frame.id];
-    case 'tokenCall':
-      return [TOKEN_CALL, frame.id, writeSigningRequest(frame.request)];
-    case 'tokenAnswer':
-      return [TOKEN_ANSWER, frame.id, writeTokenOutcome(frame.outcome)];
-    case 'statusCall':
-      return [STATUS_CALL, frame.id];
-    case 'statusAnswer':
-      return [STATUS_ANSWER, frame.id, frame.text];
-    case 'peerQueryCall':
-      return [PEER_QUERY_CALL, frame.id, frame.question];
-    case 'peerQueryAnswer':
-      return [PEER_QUERY_ANSWER, frame.id, writePeerQueryOutcome(frame.outcome)];
-    case 'ping':
-      return [PING, frame.sentAt];
-    case 'pong':
-      return [PONG, frame.sentAt, frame.time, ...(frame.speed ? [writeSpeedReport(frame.speed)] : [])];
-    case 'fragment':
-      return [FRAGMENT, frame.isBacklogged, frame.bytes];
-    case 'fragmentReceived':
-      return [FRAGMENT_RECEIVED];
-    case 'snapshot':
-      return [SNAPSHOT, writeSnapshotFrame(frame.frame)];
-    case 'digests':
-      return [DIGESTS, frame.marks.map(writeDigestMark)];
-    case 'comparison':
-      return [COMPARISON, writeComparisonFrame(frame.frame)];
-    case 'disk':
-      return [DISK, frame.writableBytes];
-    default:
-      return unreachable(frame);
-  }
-}
-
-function readFrame(reader: WireReader): PeerFrame {
-  const fields = reader.array();
-  const kind = fields > 0 ? reader.integer() : -1;
-  if (kind === MESSAGES && fields === 2) {
-    return { type: 'messages', messages: readList(reader, () => readMessage(reader)) };
-  }
-  if (kind === CALL && fields === 3) return { type: 'call', id: reader.integer(), call: readCall(reader) };
-  if (kind === ANSWER && fields === 3) {
-    return { type: 'answer', id: reader.integer(), outcome: readCallOutcome(reader) };
-  }
-  if (kind === CANCEL && fields === 2) return { type: 'cancel', id: reader.integer() };
-  if (kind === TOKEN_CALL && fields === 3)
-    return { type: 'tokenCall', id: reader.integer(), request: readSigningRequest(reader) };
-  if (kind === TOKEN_ANSWER && fields === 3)
-    return { type: 'tokenAnswer', id: reader.integer(), outcome: readTokenOutcome(reader) };
-  if (kind === STATUS_CALL && fields === 2) return { type: 'statusCall', id: reader.integer() };
-  if (kind === STATUS_ANSWER && fields === 3)
-    return { type: 'statusAnswer', id: reader.integer(), text: reader.string() };
-  if (kind === PEER_QUERY_CALL && fields === 3)
-    return { type: 'peerQueryCall', id: reader.integer(), question: reader.string() };
-  if (kind === PEER_QUERY_ANSWER && fields === 3)
-    return { type: 'peerQueryAnswer', id: reader.integer(), outcome: readPeerQueryOutcome(reader) };
-  if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
-  if (kind === PONG && fields === 3)
-    return { type: 'pong', sentAt: reader.integer(), time: reader.integer() };
-  if (kind === PONG && fields === 4)
-    return { type: 'pong', sentAt: reader.integer(), time: reader.integer(), speed: readSpeedReport(reader) };
-  if (kind === FRAGMENT && fields === 3)
-    return { type: 'fragment', isBacklogged: reader.boolean(), bytes: reader.view() };
-  if (kind === FRAGMENT_RECEIVED && fields === 1) return { type: 'fragmentReceived' };
-  if (kind === SNAPSHOT && fields === 2) return { type: 'snapshot', frame: readSnapshotFrame(reader) };
-  if (kind === DIGESTS && fields === 2) {
-    return { type: 'digests', marks: readList(reader, () => readDigestMark(reader)) };
-  }
-  if (kind === COMPARISON && fields === 2) return { type: 'comparison', frame: readComparisonFrame(reader) };
-  if (kind === DISK && fields === 2) return { type: 'disk', writableBytes: reader.integer() };
-  throw new WireError(`unknown frame ${kind} of ${fields} fields`);
-}
+const FRAME = numbered<PeerFrame>('frame', {
+  messages: [0, { messages: listOf(MESSAGE) }],
+  call: [1, { id: INTEGER, call: CALL }],
+  answer: [2, { id: INTEGER, outcome: CALL_OUTCOME }],
+  ping: [3, { sentAt: INTEGER }],
+  snapshot: [4, { frame: SNAPSHOT_FRAME }],
+  digests: [5, { marks: listOf(DIGEST_MARK) }],
+  pong: [6, { sentAt: INTEGER, time: INTEGER, speed: trailing(SPEED_REPORT) }],
+  disk: [7, { writableBytes: INTEGER }],
+  tokenCall: [8, { id: INTEGER, request: SIGNING_REQUEST }],
+  tokenAnswer: [9, { id: INTEGER, outcome: TOKEN_OUTCOME }],
+  statusCall: [10, { id: INTEGER }],
+  statusAnswer: [11, { id: INTEGER, text: TEXT }],
+  peerQueryCall: [12, { id: INTEGER, question: TEXT }],
+  peerQueryAnswer: [13, { id: INTEGER, outcome: PEER_QUERY_OUTCOME }],
+  comparison: [14, { frame: COMPARISON_FRAME }],
+  fragment: [15, { isBacklogged: FLAG, bytes: VIEW }],
+  fragmentReceived: [16, {}],
+  cancel: [17, { id: INTEGER }],
+});
 
 /** A frame starts with the length of its body, a big-endian 32-bit number. */
 export const FRAME_HEADER_BYTES = 4;
@@ -300,24 +227,3 @@ export class FrameParser {
     this.#bodyFilled = 0;
   }
 }
-
-/** Encoded as `[index, digest]` or `[index, digest, version]`, where the digest has 32 bytes. */
-function writeDigestMark({ index, digest, version }: DigestMark): unknown[] {
-  return [index, Buffer.from(digest, 'hex'), ...(version === undefined ? [] : [version])];
-}
-
-function readDigestMark(reader: WireReader): DigestMark {
-  const fields = reader.array();
-  if (fields !== 2 && fields !== 3) throw new WireError(`a digest must have 2 or 3 fields, not ${fields}`);
-  const index = logIndex(reader.integer());
-  const digest = reader.binary();
-  if (digest.byteLength !== DIGEST_BYTES)
-    throw new WireError(`a digest must have ${DIGEST_BYTES} bytes, not ${digest.byteLength}`);
-  return {
-    index,
-    digest: Buffer.from(digest).toString('hex'),
-    ...(fields === 3 && { version: reader.integer() }),
-  };
-}
-
-const DIGEST_BYTES = 32;

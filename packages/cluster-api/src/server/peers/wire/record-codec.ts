@@ -1,5 +1,7 @@
 import { WireError, type WireReader } from '@metad/kv-store/internal';
 import {
+  type AppendEntries,
+  assert,
   type Entry,
   type LogId,
   type LogIndex,
@@ -12,72 +14,68 @@ import {
   nodeId,
   type Payload,
   term,
-  unreachable,
 } from '@metad/raft-core';
+import { BYTES, type Codec, malformed, numbered, plain, readList, record } from './codec.ts';
 
 // Encodes and decodes the values that several frame types contain: node ids, log ids, entries and memberships.
 
-/** Reads an array, and each of its values with `readOne`. */
-export function readList<T>(reader: WireReader, readOne: () => T): T[] {
-  const length = reader.array();
-  const list: T[] = [];
-  for (let i = 0; i < length; i += 1) list.push(readOne());
-  return list;
-}
+export const NODE_ID = plain((reader) => nodeId(reader.integer() || malformed('a node id must be positive')));
+export const TERM = plain((reader) => term(reader.integer()));
+export const INDEX = plain((reader) => logIndex(reader.integer()));
 
-export function readNodeId(reader: WireReader): NodeId {
+/** The leader of a log id. 0 means no node. */
+const LEADER = plain((reader) => {
   const value = reader.integer();
-  if (value === 0) throw new WireError('a node id must be positive');
-  return nodeId(value);
-}
+  return value === 0 ? NO_NODE : nodeId(value);
+});
 
-/** Encoded as `[term, leader, index]`. */
-export function writeLogId(id: LogId): unknown[] {
-  return [id.term, id.leader, id.index];
-}
-
-export function readLogId(reader: WireReader): LogId {
-  reader.tuple(3);
-  return { term: term(reader.integer()), leader: readLeader(reader), index: logIndex(reader.integer()) };
-}
-
-/** Encodes entries as `[term, leader, payload]`. Their indexes are consecutive and need not be sent. */
-export function writeEntries(entries: readonly Entry[]): unknown[] {
-  return entries.map((entry) => [entry.term, entry.leader, writePayload(entry.payload)]);
-}
-
-/** Reads the entries that follow `previous`. Terms never decrease along a log (paper §5.3). */
-export function readEntries(reader: WireReader, previous: LogId): Entry[] {
-  let last = previous;
-  return readList(reader, () => {
-    reader.tuple(3);
-    const entry: Entry = {
-      term: term(reader.integer()),
-      leader: readLeader(reader),
-      index: nextSafeIndex(last),
-      payload: readPayload(reader),
-    };
-    if (entry.term < last.term) throw new WireError(`the term decreases at index ${entry.index}`);
-    last = entry;
-    return entry;
-  });
-}
+export const LOG_ID = record<LogId>({ term: TERM, leader: LEADER, index: INDEX });
 
 /**
- * Encodes a membership in the form of the cluster API: `{configs, nodes: {id: {addr, instance?, invitation?}}}`.
- * `configs` has one set of voters, or two during a joint change.
+ * A membership in the form of the cluster API: `{configs, nodes: {id: {addr, instance?, invitation?}}}`. `configs` has
+ * one set of voters, or two during a joint change.
  */
-export function writeMembership(membership: Membership): unknown {
-  return { configs: membership.configs, nodes: Object.fromEntries(membership.nodes) };
-}
+export const MEMBERSHIP: Codec<Membership> = {
+  write: ({ configs, nodes }) => ({ configs, nodes: Object.fromEntries(nodes) }),
+  read: readMembership,
+};
 
-export function readMembership(reader: WireReader): Membership {
+const PAYLOAD = numbered<Payload>('payload', {
+  blank: [0, {}],
+  command: [1, { data: BYTES }],
+  membership: [2, { membership: MEMBERSHIP }],
+});
+
+/** The entries of an append, each as `[term, leader, payload]`. Their indexes are consecutive and need not be sent. */
+export const ENTRIES: Codec<readonly Entry[], AppendEntries> = {
+  write: (entries) => entries.map((entry) => [entry.term, entry.leader, PAYLOAD.write(entry.payload)]),
+  read(reader, append) {
+    assert(append !== undefined, 'entries are read as a field of an append');
+    let last = append.previous;
+    const entries = readList(reader, () => {
+      reader.tuple(3);
+      const entry: Entry = {
+        term: TERM.read(reader),
+        leader: LEADER.read(reader),
+        index: nextSafeIndex(last),
+        payload: PAYLOAD.read(reader),
+      };
+      // Terms never decrease along a log (paper §5.3).
+      if (entry.term < last.term) malformed(`the term decreases at index ${entry.index}`);
+      last = entry;
+      return entry;
+    });
+    if (last.term <= append.term) return entries;
+    return malformed(`received entries of term ${last.term} in a message of the earlier term ${append.term}`);
+  },
+};
+
+function readMembership(reader: WireReader): Membership {
   let configs: NodeId[][] | undefined;
   let nodes: Map<NodeId, NodeRecord> | undefined;
   for (let fields = reader.map(); fields > 0; fields -= 1) {
     const name = reader.string();
-    if (name === 'configs' && !configs)
-      configs = readList(reader, () => readList(reader, () => readNodeId(reader)));
+    if (name === 'configs' && !configs) configs = readList(reader, () => readList(reader, NODE_ID.read));
     else if (name === 'nodes' && !nodes) nodes = readNodes(reader);
     else throw new WireError(`a membership has an unknown or repeated field: ${name.slice(0, 40)}`);
   }
@@ -117,12 +115,6 @@ function readNodeRecord(reader: WireReader): NodeRecord {
   return { addr, ...others };
 }
 
-/** Reads the leader of a log id. 0 means no node. */
-function readLeader(reader: WireReader): NodeId {
-  const value = reader.integer();
-  return value === 0 ? NO_NODE : nodeId(value);
-}
-
 function nextSafeIndex(last: LogId): LogIndex {
   if (last.index === Number.MAX_SAFE_INTEGER) throw new WireError('an index is too large');
   return nextIndex(last.index);
@@ -136,30 +128,3 @@ function parseNodeId(text: string): NodeId {
   }
   return nodeId(value);
 }
-
-/** Encoded as `[kind, content]`, or `[kind]` for a blank entry. */
-function writePayload(payload: Payload): unknown {
-  switch (payload.type) {
-    case 'command':
-      return [COMMAND, payload.data];
-    case 'membership':
-      return [MEMBERSHIP, writeMembership(payload.membership)];
-    case 'blank':
-      return [BLANK];
-    default:
-      return unreachable(payload);
-  }
-}
-
-function readPayload(reader: WireReader): Payload {
-  const fields = reader.array();
-  const kind = fields > 0 ? reader.integer() : -1;
-  if (kind === COMMAND && fields === 2) return { type: 'command', data: reader.binary() };
-  if (kind === MEMBERSHIP && fields === 2) return { type: 'membership', membership: readMembership(reader) };
-  if (kind === BLANK && fields === 1) return { type: 'blank' };
-  throw new WireError(`unknown payload ${kind} of ${fields} fields`);
-}
-
-const BLANK = 0;
-const COMMAND = 1;
-const MEMBERSHIP = 2;

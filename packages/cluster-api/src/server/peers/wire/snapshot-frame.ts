@@ -1,6 +1,7 @@
-import { WireError, type WireReader } from '@metad/kv-store/internal';
-import { type InstallSnapshot, type SnapshotMeta, type Term, term, unreachable } from '@metad/raft-core';
-import { readMessage, readSnapshotMeta, writeMessage, writeSnapshotMeta } from './message-codec.ts';
+import type { InstallSnapshot, SnapshotMeta, Term } from '@metad/raft-core';
+import { INTEGER, malformed, mapped, matching, numbered, TEXT, VIEW } from './codec.ts';
+import { MESSAGE, SNAPSHOT_META } from './message-codec.ts';
+import { TERM } from './record-codec.ts';
 
 /**
  * Frames from the sender of a snapshot. `id` identifies a transfer on its connection, and is repeated in each response.
@@ -49,73 +50,27 @@ export function isChunk(frame: SnapshotFrame): frame is ChunkFrame {
   return frame.type === 'chunk' || frame.type === 'compressedChunk';
 }
 
-const OFFER = 0;
-const CHUNK = 1;
-const FINISH = 2;
-const PROGRESS = 3;
-const DONE = 4;
-const REFUSED = 5;
-const COMPRESSED_CHUNK = 6;
+const INSTALL_SNAPSHOT = mapped(
+  MESSAGE,
+  (message: InstallSnapshot) => message,
+  (message) =>
+    message.type === 'installSnapshot'
+      ? message
+      : malformed(`a snapshot transfer must end with an installSnapshot, not a ${message.type}`),
+);
 
-/** Encoded as `[kind, id, …fields]`. */
-export function writeSnapshotFrame(frame: SnapshotFrame): unknown[] {
-  switch (frame.type) {
-    case 'offer':
-      return [OFFER, frame.id, frame.term, writeSnapshotMeta(frame.meta), frame.bytes, frame.checksum];
-    case 'chunk':
-      return [CHUNK, frame.id, frame.offset, frame.bytes];
-    case 'compressedChunk':
-      return [COMPRESSED_CHUNK, frame.id, frame.offset, frame.bytes];
-    case 'finish':
-      return [FINISH, frame.id, writeMessage(frame.message)];
-    case 'progress':
-      return [PROGRESS, frame.id, frame.offset];
-    case 'done':
-      return [DONE, frame.id];
-    case 'refused':
-      return [REFUSED, frame.id, frame.reason];
-    default:
-      return unreachable(frame);
-  }
-}
+/** The bytes are not copied, because a chunk is nearly the whole frame, and is soon written to disk. */
+const CHUNK = { id: INTEGER, offset: INTEGER, bytes: VIEW };
 
-/** Throws a {@link WireError} unless a complete, well-formed frame comes next. */
-export function readSnapshotFrame(reader: WireReader): SnapshotFrame {
-  const fields = reader.array();
-  const kind = reader.integer();
-  const id = reader.integer();
-  if (kind === OFFER && fields === 6) {
-    return {
-      type: 'offer',
-      id,
-      term: term(reader.integer()),
-      meta: readSnapshotMeta(reader),
-      bytes: reader.integer(),
-      checksum: readChecksum(reader),
-    };
-  }
-  if (kind === CHUNK && fields === 4) {
-    // Not copied: a chunk is nearly the whole frame, and is soon written to disk.
-    return { type: 'chunk', id, offset: reader.integer(), bytes: reader.view() };
-  }
-  if (kind === COMPRESSED_CHUNK && fields === 4)
-    return { type: 'compressedChunk', id, offset: reader.integer(), bytes: reader.view() };
-  if (kind === FINISH && fields === 3) return { type: 'finish', id, message: readInstallSnapshot(reader) };
-  if (kind === PROGRESS && fields === 3) return { type: 'progress', id, offset: reader.integer() };
-  if (kind === DONE && fields === 2) return { type: 'done', id };
-  if (kind === REFUSED && fields === 3) return { type: 'refused', id, reason: reader.string() };
-  throw new WireError(`unknown snapshot frame ${kind} of ${fields} fields`);
-}
-
-function readInstallSnapshot(reader: WireReader): InstallSnapshot {
-  const message = readMessage(reader);
-  if (message.type !== 'installSnapshot')
-    throw new WireError(`a snapshot transfer must end with an installSnapshot, not a ${message.type}`);
-  return message;
-}
-
-function readChecksum(reader: WireReader): string {
-  const checksum = reader.string();
-  if (!/^[\da-f]{64}$/.test(checksum)) throw new WireError('a checksum must have 64 hex digits');
-  return checksum;
-}
+export const SNAPSHOT_FRAME = numbered<SnapshotFrame>('snapshot frame', {
+  offer: [
+    0,
+    { id: INTEGER, term: TERM, meta: SNAPSHOT_META, bytes: INTEGER, checksum: matching(/^[\da-f]{64}$/) },
+  ],
+  chunk: [1, CHUNK],
+  finish: [2, { id: INTEGER, message: INSTALL_SNAPSHOT }],
+  progress: [3, { id: INTEGER, offset: INTEGER }],
+  done: [4, { id: INTEGER }],
+  refused: [5, { id: INTEGER, reason: TEXT }],
+  compressedChunk: [6, CHUNK],
+});

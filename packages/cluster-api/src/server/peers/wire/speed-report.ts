@@ -1,6 +1,6 @@
-import { WireError, type WireReader } from '@metad/kv-store/internal';
 import type { NodeId } from '@metad/raft-core';
-import { readList, readNodeId } from './record-codec.ts';
+import { checked, FLAG, INTEGER, inlined, listOf, nullable, record } from './codec.ts';
+import { NODE_ID } from './record-codec.ts';
 
 /** The delays that would slow down commits if this node were the leader, in whole milliseconds. */
 export interface Delays {
@@ -40,42 +40,22 @@ export interface SpeedReport {
   readonly condition: Condition;
 }
 
-export function writeSpeedReport({
-  delays,
-  isSlow,
-  canLead,
-  priority,
-  isRateLimited,
-  condition,
-}: SpeedReport): unknown[] {
-  const fields = [delays.disk, delays.network, delays.process, isSlow, canLead, priority, isRateLimited];
-  const { hasFullDisk, hasBrokenDisk, isDamaged, isLocked, missed, faultTolerance } = condition;
-  return [...fields, [hasFullDisk, hasBrokenDisk, isDamaged, isLocked, missed, faultTolerance]];
-}
-
-export function readSpeedReport(reader: WireReader): SpeedReport {
-  reader.tuple(8);
-  const delays = { disk: reader.integer(), network: reader.integer(), process: reader.integer() };
-  return {
-    delays,
-    isSlow: reader.boolean(),
-    canLead: reader.boolean(),
-    priority: reader.integer(),
-    isRateLimited: reader.boolean(),
-    condition: readCondition(reader),
-  };
-}
-
-function readCondition(reader: WireReader): Condition {
-  reader.tuple(6);
-  const condition = {
-    hasFullDisk: reader.boolean(),
-    hasBrokenDisk: reader.boolean(),
-    isDamaged: reader.boolean(),
-    isLocked: reader.boolean(),
-    missed: readList(reader, () => readNodeId(reader)),
-    faultTolerance: reader.skipNil() ? null : reader.integer(),
-  };
-  if (condition.missed.length > MAX_MISSED_MEMBERS) throw new WireError('a pong lists too many members');
-  return condition;
-}
+export const SPEED_REPORT = record<SpeedReport>({
+  delays: inlined<Delays>({ disk: INTEGER, network: INTEGER, process: INTEGER }),
+  isSlow: FLAG,
+  canLead: FLAG,
+  priority: INTEGER,
+  isRateLimited: FLAG,
+  condition: record<Condition>({
+    hasFullDisk: FLAG,
+    hasBrokenDisk: FLAG,
+    isDamaged: FLAG,
+    isLocked: FLAG,
+    missed: checked(
+      listOf(NODE_ID),
+      ({ length }) => length <= MAX_MISSED_MEMBERS,
+      'a pong lists too many members',
+    ),
+    faultTolerance: nullable(INTEGER),
+  }),
+});

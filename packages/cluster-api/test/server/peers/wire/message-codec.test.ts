@@ -4,16 +4,12 @@ import fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import { encodeFrame, FRAME_HEADER_BYTES } from '../../../../src/server/peers/wire/frame.ts';
-import {
-  messageBytesAtMost,
-  readMessage,
-  writeMessage,
-} from '../../../../src/server/peers/wire/message-codec.ts';
+import { MESSAGE, messageBytesAtMost } from '../../../../src/server/peers/wire/message-codec.ts';
 import { messages } from '../../../support/peer-arbitraries.ts';
 
 function decode(bytes: Uint8Array): Message {
   const reader = new WireReader(bytes);
-  const message = readMessage(reader);
+  const message = MESSAGE.read(reader);
   reader.end();
   return message;
 }
@@ -21,7 +17,7 @@ function decode(bytes: Uint8Array): Message {
 test('decoding returns every encoded message unchanged', () => {
   fc.assert(
     fc.property(messages, (message) => {
-      expect(decode(pack(writeMessage(message)))).toEqual(message);
+      expect(decode(pack(MESSAGE.write(message)))).toEqual(message);
     }),
     { numRuns: 1000 },
   );
@@ -40,7 +36,7 @@ test('the estimated size is never less than the encoded size', () => {
 test('a decoded command is a copy, so the buffer can be reused', () => {
   const data = new Uint8Array(Buffer.from('keep'));
   const bytes = pack(
-    writeMessage({
+    MESSAGE.write({
       type: 'appendEntries',
       from: nodeId(1),
       to: nodeId(2),
