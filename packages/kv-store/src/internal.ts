@@ -8,23 +8,9 @@
 export { KEPT_LIMITS } from './apply/history/kept-values.ts';
 export { MIN_SKIP, SkippedVersions } from './apply/history/skipped-versions.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
-export {
-  DEFAULT_ENROLL_LIMIT,
-  type EnrolledCounts,
-  findEnrollmentObstacle,
-  hostsWithUuid,
-  mayBeEnrolledName,
-  type VmFacts,
-} from './apply/hosts/enrollment.ts';
+export * from './apply/hosts/enrollment.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
-export {
-  type BootFileRow,
-  INDEX_KINDS,
-  lowerAscii,
-  mapsSeed,
-  type RecordPage,
-  type RegistryView,
-} from './apply/hosts/registry-view.ts';
+export * from './apply/hosts/registry-view.ts';
 export { tenantOfNetwork } from './apply/hosts/tenant-boundary.ts';
 export { replacesData } from './apply/hosts/tenant-data.ts';
 export type { StoredLease } from './apply/leases/lease-rows.ts';
@@ -32,61 +18,19 @@ export { dataPathOfCondition } from './apply/preconditions.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export { redatedKeys } from './apply/settings/key-dates.ts';
 export { type KeySet, readKeySet, type SettingsReader } from './apply/settings/key-set.ts';
-export {
-  INVITATION_USES_SETTING,
-  REJOIN_SETTING,
-  readInvitationUses,
-  readRejoinRecord,
-} from './apply/settings/rejoin-records.ts';
+export * from './apply/settings/rejoin-records.ts';
 export type { OwnerChanges } from './apply/tables/change.ts';
 export { decodeRules } from './apply/tables/rule-table.ts';
 export { REPAIR_AUTHOR } from './apply/version-jumps.ts';
 export * from './commands/admin.ts';
 export { type ChangeKind, isUndo } from './commands/command.ts';
-export {
-  CommandFormatError,
-  decodeCommand,
-  FIRST_COMMANDS,
-  idempotencyKeyOf,
-  isIdempotencyKey,
-  isSlowToDecode,
-  stampWrite,
-} from './commands/command-codec.ts';
+export * from './commands/command-codec.ts';
 export { isAdminCommand, isLeaseCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
-export {
-  COMPARISON_LEVEL,
-  FIRST_FEATURE_LEVEL,
-  HANDOVER_LEVEL,
-  HOSTS_LEVEL,
-  KEPT_SESSIONS_LEVEL,
-  LAST_FEATURE_LEVEL,
-  LEASES_LEVEL,
-  MAX_FEATURE_LEVEL,
-  MERGE_LEVEL,
-  MIN_FEATURE_LEVEL,
-  SKIPPED_VERSIONS_LEVEL,
-  STRICT_WRITES_LEVEL,
-  TENANT_DATA_LEVEL,
-} from './commands/feature-level.ts';
+export * from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
-export {
-  LEASE_CLOCK_LAG_MS,
-  type LeaseId,
-  MAX_LEASE_MS,
-  MAX_LEASE_VALUES,
-  type WriteLease,
-} from './commands/lease.ts';
+export * from './commands/lease.ts';
 export * from './commands/mac-address.ts';
-export {
-  canonicalPath,
-  hasDotName,
-  isAtOrBelow,
-  joinPath,
-  listMayReplace,
-  parentOf,
-  ROOT,
-  segmentsOf,
-} from './commands/path.ts';
+export * from './commands/path.ts';
 export * from './commands/profile.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
@@ -97,26 +41,11 @@ export { hasWriteOf } from './compare/same-write.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';
 export { DAMAGED_STATE } from './damaged-state.ts';
 export type { FileSpace } from './files/database-size.ts';
-export {
-  createDirectory,
-  createSynced,
-  type FilePermissions,
-  removeDurably,
-  renameDurably,
-  syncDirectory,
-  syncFileAsync,
-  writeDurably,
-} from './files/durable-file.ts';
+export * from './files/durable-file.ts';
 export { isFull, namingFile, unlessFull } from './files/store-error.ts';
 export { markHandled, startWorker } from './files/worker.ts';
 export type { PurgeLimits } from './log/log-writes.ts';
-export {
-  decodeProposal,
-  encodeProposal,
-  type FoundingProposal,
-  type PeerDisk,
-  type PeerDisks,
-} from './log/node-identity.ts';
+export * from './log/node-identity.ts';
 export { readIdentity } from './log/read-identity.ts';
 export { replayDirectory } from './replay-directory.ts';
 export { restoreBackup } from './restore.ts';

@@ -18,43 +18,15 @@ export { readDuration, readQuantity, readSeconds } from './core/duration.ts';
 export { escapeCharacter } from './core/escape.ts';
 export { type Answer, answerOf } from './core/http/answer.ts';
 export { accountOfPeer } from './core/http/api-request.ts';
-export {
-  Budget,
-  type BudgetAccount,
-  type BudgetUse,
-  budgetAccountAt,
-  type Share,
-} from './core/http/budget.ts';
-export {
-  addressOf,
-  canonicalClient,
-  canonicalIpClient,
-  clientInAnySpelling,
-  EXPECTED_NETWORK,
-  NETWORK_NAME,
-} from './core/http/client-name.ts';
+export * from './core/http/budget.ts';
+export * from './core/http/client-name.ts';
 export { readExpiry } from './core/http/expiry.ts';
 export { isAddressRange } from './core/http/ip-address.ts';
 export { NodeExchange, resetConnection } from './core/http/node-http.ts';
 export { continueOnRead, dropRest, headerOf } from './core/http/node-request.ts';
 export { isHeldRoute, MALFORMED_ROUTE, Observer, UNREGISTERED_ROUTE } from './core/http/observer.ts';
 export { isAmong, PrefixSet } from './core/http/prefix-set.ts';
-export {
-  badRequest,
-  type Checked,
-  CLIENT_GONE,
-  headersOf,
-  INTERNAL_ERROR,
-  isShedWrite,
-  ok,
-  type Problem,
-  refuse,
-  STATUS_OF,
-  shedWrite,
-  tooLarge,
-  unavailable,
-  unknownOutcome,
-} from './core/http/problem.ts';
+export * from './core/http/problem.ts';
 export { readRange } from './core/http/range.ts';
 export { readBody } from './core/http/read-body.ts';
 export { describePathExcess, findPathExcess, type PathLimits } from './core/http/target.ts';
@@ -70,29 +42,14 @@ export { findServingProblem } from './core/read/freshness.ts';
 export { spacedBarriers } from './core/read/spaced-barriers.ts';
 export { BARRIER_LEASE_MS, clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';
 export { addRoute } from './core/routing/add-route.ts';
-export type {
-  PortApp,
-  PortContext,
-  PortOptions,
-  ProblemForm,
-  RequestVariables,
-  Result,
-} from './core/routing/context.ts';
+export * from './core/routing/context.ts';
 export { createGuard, type GuardOptions, withdrawalBetween } from './core/routing/guard.ts';
 export { checkDocument } from './core/routing/invalid.ts';
 export { parseJson } from './core/routing/json-body.ts';
 export { FEW_VALUES } from './core/routing/json-shape.ts';
 export { nodeListener } from './core/routing/node-listener.ts';
 export { respond } from './core/routing/respond.ts';
-export {
-  CONSISTENCY,
-  jsonBody,
-  needs,
-  queryOf,
-  response,
-  type SchemaOf,
-  type ShapeOf,
-} from './core/routing/schemas.ts';
+export * from './core/routing/schemas.ts';
 export { scheduler } from './core/scheduler.ts';
 export { LACKS_ROWS, NOT_SERVING, servingOf } from './core/serving.ts';
 // Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
@@ -104,27 +61,13 @@ export { readMetaData } from './features/boot-files/files/meta-data.ts';
 export { bootWarningsByFile } from './features/boot-files/warnings.ts';
 export type { GatewayStream } from './features/gateways/requests/stream-exchange.ts';
 export { HOST_IDENTITY } from './features/identity/host-identity.ts';
-export {
-  CONFIGURATION_PATH,
-  KEY_SET_PATH,
-  keyLeadTimeMs,
-  keysInSigningOrder,
-} from './features/identity/issuer.ts';
-export {
-  readTokenClaims,
-  type SigningRequest,
-  type TokenClaims,
-  type TokenSigner,
-} from './features/identity/token-claims.ts';
+export * from './features/identity/issuer.ts';
+export * from './features/identity/token-claims.ts';
 export { guestNameOf } from './features/records/enrollment.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './features/records/gateway-keys.ts';
 export { GATEWAY_NAME, GATEWAY_PROTOCOL, QUERY_HEADER, UUID } from './features/records/gateway-protocol.ts';
 export { MEMBER_SCHEMAS } from './features/records/member-schemas.ts';
-export {
-  UNCONFIRMED_RESTORE,
-  unconfirmedRestoreIn,
-  withRestoreHold,
-} from './features/records/restore-hold.ts';
+export * from './features/records/restore-hold.ts';
 export { isStoredReport } from './features/reports/report-body.ts';
 export { readReporter } from './features/reports/reporter.ts';
 export { isBootFile } from './features/request-log/reasons.ts';
