@@ -21,6 +21,7 @@ import {
 
 // Zod schemas for the values of settings: numbers, times, sizes, paths, addresses and lists. Each parses the text of a
 // flag, an environment variable or a YAML file. The server's settings.ts builds the table of settings from them.
+// The description of a schema stands for its value in `--help`.
 
 /**
  * A value before it is parsed. Flags and variables always give text. The file can also contain lists and maps of texts.
@@ -38,8 +39,8 @@ function reject(message: string): never {
 }
 
 /** Adds a parser to a schema. A value that the parser rejects becomes an issue of the schema. */
-function parsed<Raw, T>(schema: z.ZodType<Raw>, parse: (raw: Raw) => T) {
-  return schema.transform((raw, context): T => {
+function parsed<Raw, T>(placeholder: string, schema: z.ZodType<Raw>, parse: (raw: Raw) => T) {
+  const parser = schema.transform((raw, context): T => {
     try {
       return parse(raw);
     } catch (error) {
@@ -48,34 +49,34 @@ function parsed<Raw, T>(schema: z.ZodType<Raw>, parse: (raw: Raw) => T) {
       return z.NEVER;
     }
   });
+  return parser.describe(placeholder);
 }
 
-function text<T>(parse: (text: string) => T) {
-  return parsed(z.string('expected a single value'), parse);
+function text<T>(placeholder: string, parse: (text: string) => T) {
+  return parsed(placeholder, z.string('expected a single value'), parse);
 }
 
 /** Values separated by commas. The file can also contain a list. */
-function list<T>(allowed: string, parseOne: (text: string) => T) {
+function list<T>(placeholder: string, allowed: string, parseOne: (text: string) => T) {
   const items = z.union([z.string(), z.array(z.string())], `expected ${allowed}`);
-  return parsed(items, (raw): readonly T[] =>
+  return parsed(placeholder, items, (raw): readonly T[] =>
     (typeof raw === 'string' ? raw.split(',') : raw).map((item) => parseOne(item.trim())),
   );
 }
 
 export function integer({ min, max }: { readonly min: number; readonly max: number }) {
-  return text((raw) => {
+  return text('<count>', (raw) => {
     const value = /^\d{1,16}$/.test(raw) ? Number(raw) : Number.NaN;
     return value >= min && value <= max ? value : reject(`expected an integer from ${min} to ${max}`);
   });
 }
 
-/** The id of a node. */
 export function identifier() {
-  return text((raw) => parseNodeId(raw) ?? reject('expected a positive integer'));
+  return text('<id>', (raw) => parseNodeId(raw) ?? reject('expected a positive integer'));
 }
 
 export function flag() {
-  return text((raw) => {
+  return text('', (raw) => {
     if (/^(?:true|yes|on|[ty1])$/i.test(raw)) return true;
     return /^(?:false|no|off|[fn0])$/i.test(raw) ? false : reject('expected true or false');
   });
@@ -83,7 +84,7 @@ export function flag() {
 
 /** One of `values`, or an alias of one. */
 export function choice<T extends string>(values: readonly T[], aliases: ReadonlyMap<string, T> = new Map()) {
-  return text((raw): T => {
+  return text('<mode>', (raw): T => {
     const value =
       values.find((candidate) => candidate === raw.toLowerCase()) ?? aliases.get(raw.toLowerCase());
     return value ?? reject(`expected one of ${values.join(', ')}`);
@@ -92,7 +93,11 @@ export function choice<T extends string>(values: readonly T[], aliases: Readonly
 
 /** A file or directory. The result is absolute. A relative path starts at the working directory. */
 export function path() {
-  return text((raw) => (raw === '' ? reject('expected a path') : absolutePath(raw)));
+  return text('<path>', parsePath);
+}
+
+function parsePath(raw: string): string {
+  return raw === '' ? reject('expected a path') : absolutePath(raw);
 }
 
 /**
@@ -105,15 +110,12 @@ export function absolutePath(raw: string): string {
 
 /** A path, or `-` for standard input. */
 export function inputPath() {
-  return text((raw) => {
-    if (raw === '') return reject('expected a path');
-    return raw === '-' ? raw : absolutePath(raw);
-  });
+  return text('<file>', (raw) => (raw === '-' ? raw : parsePath(raw)));
 }
 
 /** A secret for an HTTP header, so it may only contain characters that a header can carry. */
 export function token() {
-  return text((raw) => (isToken(raw) ? raw : reject(`expected ${TOKEN_FORM}`)));
+  return text('<token>', (raw) => (isToken(raw) ? raw : reject(`expected ${TOKEN_FORM}`)));
 }
 
 export const TOKEN_FORM = 'a token of 1 to 1024 visible ASCII characters without spaces';
@@ -125,7 +127,7 @@ export function isToken(value: string): boolean {
 /** A time, written `250ms`, `1.5s`, `1m30s` or `1d`. Bounds, result and a number without a unit are in milliseconds. */
 export function duration({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a duration from ${formatMs(min)} to ${formatMs(max)}, with a unit such as ms, s or m`;
-  return text((raw) => {
+  return text('<time>', (raw) => {
     const value = parseUnitless(raw) ?? readDuration(raw);
     return value >= min && value <= max ? value : reject(allowed);
   });
@@ -145,7 +147,7 @@ const BYTES_PER: Readonly<Record<string, number>> = {
 /** A size, written `4096`, `4096B`, `1.5MiB` or `2GB`. Bounds and result are in bytes. */
 export function size({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, with a unit such as B, KiB or MiB`;
-  return text((raw) => {
+  return text('<size>', (raw) => {
     const value = parseUnitless(raw) ?? readQuantity(raw, BYTES_PER);
     return value >= min && value <= max ? value : reject(allowed);
   });
@@ -154,6 +156,7 @@ export function size({ min, max }: { readonly min: number; readonly max: number 
 /** An address to listen on: `HOST:PORT`, or `:PORT` for all interfaces. */
 export function listenAddress() {
   return text(
+    '<address>',
     (raw): ListenAddress =>
       parseAddress(raw) ?? reject('expected HOST:PORT, [IPV6]:PORT, or :PORT for all interfaces'),
   );
@@ -163,7 +166,7 @@ const MAX_NETWORK_LISTENERS = 256;
 
 /** `NAME=HOST:PORT` for each listener. A network may have several. */
 export function networkListeners() {
-  return list('a list of NAME=HOST:PORT', (item): NetworkListener => {
+  return list('<listeners>', 'a list of NAME=HOST:PORT', (item): NetworkListener => {
     const [network, text] = splitAtEquals(item);
     const address = parseAddress(text);
     if (network === '' || address === null || address.port === 0)
@@ -177,21 +180,21 @@ export function networkListeners() {
 
 /** An address that other nodes can connect to. */
 export function nodeAddress() {
-  return text(parseNodeAddress);
+  return text('<address>', parseNodeAddress);
 }
 
 export function nodeAddresses() {
-  return list('addresses separated by commas', parseNodeAddress);
+  return list('<addresses>', 'addresses separated by commas', parseNodeAddress);
 }
 
 export function addressRanges() {
-  return list('IP addresses separated by commas', (item) =>
+  return list('<addresses>', 'IP addresses separated by commas', (item) =>
     isAddressRange(item) ? item : reject('expected IP addresses or ranges such as 10.0.0.0/8'),
   );
 }
 
 export function hostNames() {
-  return list('host names separated by commas', (item) =>
+  return list('<names>', 'host names separated by commas', (item) =>
     isHostName(item)
       ? item.toLowerCase()
       : reject('expected host names such as metad.example.com, without a port'),
@@ -200,7 +203,7 @@ export function hostNames() {
 
 /** Origins, written as browsers send them, or `*`. */
 export function origins() {
-  return list('origins separated by commas', (item) => {
+  return list('<origins>', 'origins separated by commas', (item) => {
     const origin = URL.canParse(item) ? new URL(item).origin : null;
     if (item === '*' || (origin === item && /^https?:/.test(item))) return item;
     return reject('expected origins such as https://panel.example.com, or *');
@@ -212,7 +215,7 @@ const MEMBERS_FORM = 'ID=HOST:PORT for each node, separated by commas';
 /** Nodes and their addresses: `1=HOST:PORT,2=HOST:PORT`. The file can also contain a map. */
 export function members() {
   const forms = z.union([z.string(), z.record(z.string(), z.string())], `expected ${MEMBERS_FORM}`);
-  return parsed(forms, (raw) =>
+  return parsed('<members>', forms, (raw) =>
     membersFrom(typeof raw === 'string' ? raw.split(',').map(splitAtEquals) : Object.entries(raw)),
   );
 }

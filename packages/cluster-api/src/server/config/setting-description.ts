@@ -14,27 +14,25 @@ export interface SettingDescription {
 
 const descriptions = z.registry<SettingDescription>();
 
-type Describe = <Schema extends z.ZodType>(
-  schema: Schema,
-  placeholder: string | null,
-  defaultValue: string | null,
-  help: string,
-) => Schema;
+/** A setting without a default is null unless it is given. */
+type Setting<Schema extends z.ZodType, Default> = Default extends null ? z.ZodNullable<Schema> : Schema;
 
-/** Returns a function that registers the description of a setting under this heading, and returns its schema. */
-export function section(section: string): Describe {
-  return (schema, placeholder, defaultValue, help) => {
-    descriptions.add(schema, { section, placeholder, default: defaultValue, help });
-    return schema;
-  };
-}
-
-/** Wraps the function of a section, so that it also marks its setting as secret. */
-export function secret(describe: Describe): Describe {
-  return (schema, ...rest) => {
-    describe(schema, ...rest);
-    descriptions.add(schema, { ...descriptionOf(schema), secret: true });
-    return schema;
+/** Returns a function that declares a setting under this heading. */
+export function section(section: string, more: Pick<SettingDescription, 'secret'> = {}) {
+  return <Schema extends z.ZodType, Default extends string | null>(
+    value: Schema,
+    preset: Default,
+    help: string,
+  ) => {
+    const schema = preset === null ? value.nullable() : value;
+    descriptions.add(schema, {
+      section,
+      placeholder: value.description || null,
+      default: preset,
+      help,
+      ...more,
+    });
+    return schema as Setting<Schema, Default>;
   };
 }
 
