@@ -52,7 +52,6 @@ export function stateFileName(generation: number): string {
 /** The generation of a restored state. A new log.db has generation 1, and `LogStore.restore` needs a higher one. */
 export const RESTORED_GENERATION = 2;
 
-/** The generations of all state files in a data directory, complete or not. */
 export function stateGenerations(dataDir: string): number[] {
   return databasesIn(dataDir).flatMap((file) => {
     const generation = Number(/^state(?:-(\d+))?\.db$/.exec(basename(file))?.[1] ?? 1);
@@ -83,7 +82,6 @@ export function refuseLinks(dataDir: string): void {
     refuseLink(join(dataDir, name));
 }
 
-/** The files of one data directory. */
 export interface OpenFiles {
   readonly log: LogStore;
   /** A placeholder if the state is set aside. */

@@ -7,9 +7,7 @@ import type { HistoryTable } from './history/history-table.ts';
 import type { KeptValues } from './history/kept-values.ts';
 import type { RequestTable } from './tables/request-table.ts';
 
-/** The versions that an erase of a path affects. */
 export interface ErasableVersions {
-  /** The versions with old values in the history. */
   readonly inHistory: readonly Version[];
   /** The versions with old values in the tables that an undo restores from (see KeptValues). */
   readonly inKept: readonly Version[];
@@ -118,7 +116,6 @@ interface NameRange {
   readonly to: string;
 }
 
-/** Returns a test for whether a change in the history is at or below the path. */
 function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean {
   return ([kind, name]) =>
     kind === 'file' ? isFileAtOrBelow(name, path) : kind === 'data' && isAtOrBelow(name, path);

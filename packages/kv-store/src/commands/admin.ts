@@ -10,7 +10,6 @@ export interface EraseCommand {
   readonly path: string;
 }
 
-/** The setting with the version of the last erase. */
 export const ERASED_SETTING = 'erase/version';
 
 /**
@@ -26,8 +25,8 @@ export interface RecordBackupCommand {
 export type BackupCommand =
   | RecordBackupCommand
   /**
-   * Like `recordBackup`, and also sets the record of a place: a folder, or a prefix in a bucket. No effect if
-   * `MAX_BACKUP_PLACES` other places expect more backups (`BackupPlaceRecord.isWatched`).
+   * Like `recordBackup`, and also sets the record of a place. No effect if `MAX_BACKUP_PLACES` other places expect more
+   * backups (`BackupPlaceRecord.isWatched`).
    */
   | {
       readonly type: 'recordBackupPlace';

@@ -45,13 +45,11 @@ export type WriteLevel = keyof typeof WRITE_FORMATS;
 export type CodedCommand = ContentCommand | UndoCommand | LeaderCommand;
 type CommandType = CodedCommand['type'];
 
-/** The properties of one type of command. */
 interface CommandRow<Type extends CommandType> {
   /** The opcode: the first field of the encoded command. Never change or reuse a code, because old logs are replayed. */
   readonly code: number;
   /** The first feature level that has the command. The decoder refuses the command in the format of a lower level. */
   readonly level: Type extends LeaderCommand['type'] ? number : WriteLevel;
-  /** The union of types that the command belongs to. */
   readonly family: FamilyOf<Type>;
   /** Whether the command never shares a write with another one. */
   readonly isAlone: boolean;

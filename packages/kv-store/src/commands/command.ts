@@ -218,7 +218,6 @@ export type WriteResult =
   | { readonly type: 'keyReused'; readonly version: Version }
   /** Not applied, because the write conflicts with the existing hosts or leases, or a strict write with the shape of the data. */
   | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
-  /** The undo was refused for the reason in `obstacle`. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };
 
 /**

@@ -28,7 +28,6 @@ export function isMacClient(client: string): boolean {
 
 /** The canonical clients of a host by their kind, under the names that the manage API gives them. */
 export interface AddressesByKind {
-  /** The IP addresses. */
   readonly addresses: readonly string[];
   readonly macs: readonly string[];
 }

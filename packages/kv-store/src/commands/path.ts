@@ -1,4 +1,3 @@
-/** The canonical root. */
 export const ROOT = '/';
 
 /**
@@ -58,7 +57,6 @@ export function parentOf(path: string): string | null {
   return slash === 0 ? ROOT : path.slice(0, slash);
 }
 
-/** Whether `path` is `ancestor` or below it. */
 export function isAtOrBelow(path: string, ancestor: string): boolean {
   return (
     ancestor === ROOT || path === ancestor || (path.startsWith(ancestor) && path[ancestor.length] === '/')

@@ -1,5 +1,5 @@
-// A profile is a set of boot files and data that many hosts share. It is stored once: a host has only the names of its
-// profiles, and each read derives the rest from that list. The tools use this module too, also in a browser.
+// A profile is stored once: a host has only the names of its profiles, and each read derives the rest from that list.
+// The tools use this module too, also in a browser.
 
 import type { Operations } from './command.ts';
 import { isAtOrBelow } from './path.ts';
@@ -58,7 +58,6 @@ const NETWORK_FILES = ['network-config', 'network_data.json'];
 /** An owner with the option `merge` adds these files to those of the earlier owners. */
 export const JOINED_FILES: readonly string[] = ['user-data', 'vendor-data'];
 
-/** Reads the record of a host or a profile. */
 export type OwnerReader = (
   kind: 'host' | 'profile',
   name: string,
@@ -95,7 +94,6 @@ export function winningFiles<File extends { readonly name: string }>(
   return [...slots.values()].flat().sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
 }
 
-/** Whether the operation changes a profile, or a host's list of profiles. */
 export function namesProfile(operation: Operations[number]): boolean {
   if (operation.type === 'putHost') return operation.profiles !== undefined;
   return operation.type === 'putProfile' || operation.type === 'deleteProfile';

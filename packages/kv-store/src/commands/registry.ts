@@ -24,7 +24,6 @@ export type RecordKind = (typeof RECORD_KINDS)[number];
 export const SESSION_MODES = ['off', 'reported', 'required'] as const;
 export type SessionMode = (typeof SESSION_MODES)[number];
 
-/** The prefix of all settings of sessions. */
 export const SESSION_SETTINGS = 'session/';
 /** The setting with the session mode of one client is this prefix and the client. */
 export const CLIENT_MODE_SETTING = 'session/client/';
@@ -56,7 +55,6 @@ export interface Grant {
 
 export type NetworkGrant = readonly [network: string, grant: Grant];
 
-/** The audiences and the JWT claims that the identity tokens of a host may have. */
 export interface HostIdentity {
   readonly audiences: readonly string[];
   readonly claims: readonly (readonly [name: string, value: string])[];
@@ -221,7 +219,6 @@ export type ProfileCommand = PutProfile | { readonly type: 'deleteProfile'; read
 export const REPORT_PARTS = ['boot', 'password'] as const;
 export type ReportPart = (typeof REPORT_PARTS)[number];
 
-/** One part of a report. */
 export interface Reported {
   /** In milliseconds since 1970. */
   readonly time: number;
@@ -251,7 +248,6 @@ export type ReportCommand =
     }
   | { readonly type: 'deleteReport'; readonly name: string };
 
-/** The commands on hosts, their reports, profiles, ranges and networks. */
 export type RegistryCommand =
   | PutHost
   | EnrollHost
@@ -343,7 +339,6 @@ export interface HostConflict {
   readonly address: string;
 }
 
-/** The network of a canonical client or range. */
 export function networkNameOf(client: string): string {
   const at = client.indexOf('@');
   return at < 0 ? DEFAULT_NETWORK : client.slice(at + 1);

@@ -10,7 +10,6 @@ const MAX_IDLE_MS = 30_000;
 
 /** Hashes the rows of a state in a worker thread, while the node continues to write to the state. */
 export class RowHasher {
-  /** All threads that have not ended. */
   readonly #threads = new Set<HashThread>();
   #idle: HashThread | null = null;
   #idleTimer: NodeJS.Timeout | undefined;

@@ -28,7 +28,6 @@ function enableUris(): boolean {
   }
 }
 
-/** A kind of database file. */
 export interface FileFormat extends Schema {
   /** The name of this kind of file in error messages, with its article. */
   readonly title: string;

@@ -110,7 +110,6 @@ export function isCausedByContent(error: unknown): boolean {
   return error.code === 'damaged' || error.code === 'newerFormat' || error.damagedFile !== undefined;
 }
 
-/** Whether this is an error of Node's file functions. */
 export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && 'syscall' in error;
 }

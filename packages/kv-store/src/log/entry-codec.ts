@@ -34,7 +34,6 @@ export type EntryRow = readonly [
   checksum: number,
 ];
 
-/** A log id as three columns of a row. */
 export type LogIdRow = readonly [term: number, leader: number, index: number];
 
 /** Throws a RangeError if the columns are not a log id. */

@@ -150,7 +150,6 @@ export const LOG_CONNECTION: ConnectionOptions = {
 type HardStateRow = [term: number, votedFor: number | null, committed: number, ...compacted: LogIdRow];
 type PeerDiskRow = [node: number, instance: string, term: number, matched: number, committed: number];
 
-/** All statements that run on log.db. */
 export interface LogStatements {
   readonly hardState: Database.Statement<[], HardStateRow>;
   readonly saveHardState: Database.Statement<[term: number, votedFor: number | null, committed: number]>;

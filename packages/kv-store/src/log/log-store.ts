@@ -296,11 +296,7 @@ export class LogStore implements LogReader {
     return this.#transactions.changeRecord(changes);
   }
 
-  /**
-   * The version of the last erase (the command that removes old values) whose values are gone from all files of this node; 0 if
-   * there is none.
-   * @internal
-   */
+  /** The version of the last erase whose values are gone from all files of this node; 0 if there is none. @internal */
   get clearedVersion(): Version {
     this.#clearedVersion ??= this.#error.run(() => readClearedVersion(this.#db));
     return this.#clearedVersion;

@@ -32,7 +32,6 @@ export const EMPTY_BATCH: LogBatch = { entries: [], hardState: null, sync: true 
 export interface SnapshotSwitch {
   /** The last entry that the snapshot includes. */
   readonly last: LogId;
-  /** The number of the new state file. */
   readonly stateGeneration: number;
   /**
    * Changes of the repair record, for the same transaction.
@@ -115,7 +114,6 @@ function writeSwitch(statements: LogStatements, { last, stateGeneration }: Snaps
   statements.saveStateGeneration.run(stateGeneration);
 }
 
-/** Replaces all saved peer disks. */
 export function writePeerDisks(statements: LogStatements, disks: PeerDisks): void {
   statements.forgetPeerDisks.run();
   for (const [node, { instance, mark }] of disks) {

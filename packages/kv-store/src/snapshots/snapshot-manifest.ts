@@ -34,10 +34,7 @@ const SNAPSHOT_FILE: FileFormat = {
  */
 export interface SnapshotManifest {
   readonly format: number;
-  /**
-   * Feature level of the state: the number that says which commands the cluster may use. A node that does not support
-   * this level can't use the snapshot.
-   */
+  /** Feature level of the state. A node that does not support this level can't use the snapshot. */
   readonly featureLevel: number;
   /** Id of the cluster; null if it was not known. */
   readonly cluster: string | null;
@@ -45,7 +42,6 @@ export interface SnapshotManifest {
   readonly version: Version;
   /** SHA-256 in hex. Equal on all nodes that have applied the same entries. */
   readonly digest: string;
-  /** Size of the file. */
   readonly bytes: number;
   /** SHA-256 of the file, in hex. The checksum's own bytes in the file are treated as zeros. */
   readonly checksum: string;

@@ -5,7 +5,6 @@ import { withHandle } from '../files/durable-file.ts';
 import { namingFile, namingFileAsync } from '../files/store-error.ts';
 import type { SnapshotManifest } from './snapshot-manifest.ts';
 
-/** Maximum size of a chunk of a snapshot. */
 export const MAX_CHUNK_BYTES = 1024 * 1024;
 
 /** Reads a verified snapshot, to send it. The file is kept until `close`, even if there is a newer snapshot. */

@@ -65,7 +65,6 @@ export class SnapshotReceiver {
     return this.#options.offer;
   }
 
-  /** Whether the whole snapshot was received and verified. */
   get isComplete(): boolean {
     return this.#state === 'complete';
   }

@@ -9,7 +9,6 @@ import type { SnapshotManifest, SnapshotOrigin } from './snapshot-manifest.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { type SnapshotOffer, SnapshotReceiver } from './snapshot-receiver.ts';
 
-/** A snapshot in the directory. */
 export interface SnapshotFile {
   readonly file: string;
   /** The last entry that it includes. */
@@ -34,7 +33,6 @@ export class SnapshotStore {
   readonly #directory: string;
   readonly #onStep: (step: SnapshotStep) => void;
   #snapshots: SnapshotFile[];
-  /** The number of readers of each file. */
   readonly #readers = new Map<string, number>();
   /** The manifests of files that were verified since the start. */
   readonly #verified = new Map<string, SnapshotManifest>();

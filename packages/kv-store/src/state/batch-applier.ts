@@ -21,7 +21,6 @@ import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
 export interface AppliedEntries {
   /** For the readers on this node. */
   readonly batch: AppliedBatch;
-  /** One for each entry. */
   readonly results: readonly WriteResult[];
 }
 

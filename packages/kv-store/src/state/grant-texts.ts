@@ -2,10 +2,7 @@ import type Database from 'better-sqlite3';
 import type { AccessMode } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
 
-/**
- * A client is an address in a network. `address`: the clients that belong to a host. `unnamed`: the clients that have a
- * mapping or rules, and no host.
- */
+/** `address`: the clients that belong to a host. `unnamed`: the clients that have a mapping or rules, and no host. */
 export type ClientKind = 'address' | 'unnamed';
 
 /**

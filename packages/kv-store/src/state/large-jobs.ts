@@ -5,10 +5,8 @@ import type { WriteCommand } from '../commands/command.ts';
 import { runInWorker } from '../files/worker.ts';
 import type { PreviewOptions } from './preview.ts';
 
-/** An entry to apply, or a write to preview. */
 type Job = { readonly entry: Entry } | { readonly write: WriteCommand; readonly options: PreviewOptions };
 
-/** Input of the apply worker. */
 export interface ApplyInput {
   readonly file: string;
   readonly job: Job;

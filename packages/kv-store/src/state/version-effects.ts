@@ -20,7 +20,7 @@ import {
 } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
-/** Everything that decides what the guests of a host (the record of a VM) see, and who they are. */
+/** Everything that decides what the guests of a host see, and who they are. */
 export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant' | 'networks' | 'profiles'> {
   readonly session: string | null;
 }
@@ -31,7 +31,7 @@ interface BeforeAndAfter<Value> {
   readonly after: Value;
 }
 
-/** A part of a version that may change who reads what. A Grant is a mapping with its access rules. */
+/** A part of a version that may change who reads what. */
 export type AccessChange =
   /** `hasOlderData`: the host is new, and its branch `/nodes/NAME` has values from before this version. */
   | ({ readonly type: 'host'; readonly hasOlderData: boolean } & BeforeAndAfter<HostAccess | null>)

@@ -24,9 +24,8 @@ import { type Clock, SYSTEM_CLOCK } from './wait/deadlines.ts';
 import { Waiters } from './wait/waiters.ts';
 
 /**
- * The caches of address owners and of budget accounts have this many entries for each cached entitlement (a client's
- * compiled rules and mapping). Each read may need an owner, and each connection an account. These entries are far
- * smaller than an entitlement.
+ * The caches of address owners and of budget accounts have this many entries for each cached entitlement. Each read may
+ * need an owner, and each connection an account. These entries are far smaller than an entitlement.
  */
 const RECORDS_PER_ENTITLEMENT = 8;
 

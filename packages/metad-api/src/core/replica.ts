@@ -103,7 +103,6 @@ export interface ReplicaStatus {
   readonly isStuck?: boolean;
   /** Whether this node votes, as far as it knows. Default: false. */
   readonly isVoter?: boolean;
-  /** Whether a leader is known. */
   readonly hasLeader: boolean;
   /** Why this node is no longer a member of its cluster, and what to do. Null or absent if it is a member. */
   readonly removal?: string | null;

@@ -6,7 +6,6 @@ import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from './steps.ts';
 const SLICES_MS = {
   /** Requests for boot files. */
   boots: 2,
-  /** TLS handshakes. */
   handshakes: 2,
   /** Other requests that arrived when the turn was already long. */
   requests: 2,

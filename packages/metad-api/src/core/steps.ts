@@ -7,7 +7,6 @@
  */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
-/** The number of leaves that fill a step. */
 export const MAX_STEP_LEAVES = 512;
 /** The number of characters in values, read or rendered, that fill a step. */
 export const MAX_STEP_CHARACTERS = 64 * 1024;

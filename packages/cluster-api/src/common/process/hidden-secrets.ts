@@ -2,8 +2,8 @@
 // and from there into a journal or a bug report.
 
 /**
- * An invitation: the secret with which a learner joins a cluster. Its body is JSON in base64url, which starts with
- * `eyJ`. Requiring these letters keeps a file name such as `metad_invitation_file` from matching.
+ * The body of an invitation is JSON in base64url, which starts with `eyJ`. Requiring these letters keeps a file name
+ * such as `metad_invitation_file` from matching.
  */
 const INVITATION = /metad_invitation_eyJ[\w-]*/g;
 /** The token of a credential. Requiring a capital letter keeps the names of metrics from matching. */

@@ -14,10 +14,7 @@ const DEFAULT_PART = 1 / 4;
 const PARSED_WRITES_PART = 1 / 16;
 const UNSENT_RESPONSES_PART = 1 / 4;
 
-/**
- * Estimated size of one cached client: its owner, and its entitlement (its mapping and access rules, compiled) with a few
- * rules.
- */
+/** Estimated size of one cached client: its owner, and its entitlement with a few rules. */
 const CLIENT_BYTES = 2048;
 
 export function defaultCacheBytes(): number {

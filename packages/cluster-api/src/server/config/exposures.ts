@@ -18,9 +18,8 @@ type PortSettings = Pick<
 
 interface ExposureOptions {
   /**
-   * Whether the cluster has a credential: a token with scopes that an operator has created for one program or person.
-   * Once one exists, a port without a token refuses anonymous clients. Credentials are in the replicated state, so only
-   * a running node knows this.
+   * Whether the cluster has a credential. Once one exists, a port without a token refuses anonymous clients.
+   * Credentials are in the replicated state, so only a running node knows this.
    */
   readonly hasCredentials?: boolean;
   /** Whether the cluster has other members. */

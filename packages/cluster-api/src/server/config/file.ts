@@ -100,7 +100,6 @@ function parseSettings(file: string, text: string): SettingsSource {
 }
 
 interface Entry {
-  /** The name in the file. */
   readonly written: string;
   /** The setting, or null when there is none with this name. */
   readonly name: string | null;

@@ -4,7 +4,6 @@ import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE } from './settings.ts';
 import { didYouMean, type GivenValue, type SettingsSource } from './source.ts';
 
 export interface Flags extends SettingsSource {
-  /** The file named by `--config`. */
   readonly configFile: string | null;
   readonly help: boolean;
   readonly version: boolean;

@@ -14,7 +14,6 @@ export type ConfigOutcome =
   | {
       readonly type: 'config';
       readonly config: NodeConfig;
-      /** For the log. */
       readonly warnings: readonly string[];
       /** `--check`: the process must only describe the node, and not start it. */
       readonly isCheck: boolean;
@@ -31,7 +30,6 @@ export type ConfigOutcome =
       readonly trust?: TrustSettings;
     };
 
-/** Exit code for an invalid configuration. */
 export const USAGE_EXIT_CODE = 2;
 
 /**

@@ -118,7 +118,6 @@ export interface NodeConfig {
   readonly limits: NodeLimits;
 }
 
-/** When the log is compacted, and how many entries remain. */
 export interface SnapshotSettings {
   readonly logBytes: number;
   readonly logEntries: number;
@@ -162,7 +161,6 @@ export interface NodeLimits {
   readonly maxWaitersPerAddress: number;
 }
 
-/** The settings of the metadata API and the manage API. */
 export function metadSettings({
   xff,
   trustedProxies,

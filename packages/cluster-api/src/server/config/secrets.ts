@@ -40,7 +40,6 @@ export function findDirectoryModeWarning(directory: string): string | null {
   );
 }
 
-/** All permissions of the group and of other users. */
 const GROUP_AND_OTHERS = 0o077;
 
 const GROUP_READ = 0o040;

@@ -1,7 +1,6 @@
 import type { RawValue } from '../../common/values/values.ts';
 import { SETTING_NAMES } from './settings.ts';
 
-/** The value of a setting in one source. */
 export interface GivenValue {
   readonly value: RawValue;
   /** Where the value was given, for messages: `--id`, `METAD_ID` or `metad.yaml:3`. */

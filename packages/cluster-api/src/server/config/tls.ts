@@ -55,7 +55,6 @@ const FILES_BY_PORT = {
 export const TLS_FILES = [...Object.values(FILES_BY_PORT).flat(), 'tls_ca'] as const;
 type FileSetting = (typeof TLS_FILES)[number];
 
-/** Reads and checks the certificates, and determines the mode of each port. */
 export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConfig {
   const { settings, withOrigin, fail, warn } = check;
   const ca = readAuthorities(check);

@@ -22,7 +22,6 @@ interface UsedParts {
   readonly transport: TcpTransport;
 }
 
-/** Creates the parts that watch the voters and transfer the leadership. */
 export function createLeadershipParts(
   parts: UsedParts,
   meter: DelayMeter,

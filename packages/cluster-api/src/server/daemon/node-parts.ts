@@ -61,7 +61,6 @@ export interface NodePartsOptions {
   /** `HOST:PORT` at which the other nodes reach this one. */
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
-  /** The handlers for the peer requests that the HTTP thread serves. */
   readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
   /** Called when the node cannot continue. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;

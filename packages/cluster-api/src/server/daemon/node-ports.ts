@@ -10,10 +10,8 @@ import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.
 import type { TcpTransport } from '../peers/tcp-transport.ts';
 import { offersPeerProtocol } from '../peers/wire/protocol.ts';
 
-/** Handles the requests of the cluster port. */
 export interface ClusterHandlers {
   readonly handle: RequestListener;
-  /** Handles a connection from another node. */
   readonly handlePeer: TcpTransport['handleUpgrade'];
 }
 
@@ -24,15 +22,13 @@ export interface BoundPorts extends HttpPorts {
 }
 
 /**
- * The three ports of a node: the metadata port for guests, the manage port for operators, and the cluster port for
- * other nodes. They open before anything is written to disk: a start that fails because a port is in use must leave no
- * new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses connections, and the
- * other two respond with 503 "starting".
+ * The three ports of a node. They open before anything is written to disk: a start that fails because a port is in use
+ * must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses
+ * connections, and the other two respond with 503 "starting".
  */
 export class NodePorts {
   readonly http: HttpThreadHandle;
   readonly bound: BoundPorts;
-  /** Connections to the cluster port. */
   readonly connections: Connections;
   readonly #cluster: ServerPort | null;
   #handlers: ClusterHandlers | null = null;

@@ -49,7 +49,6 @@ interface PeerGateOptions {
    * saved.
    */
   readonly key: KeyPair | null;
-  /** The handlers for the peer requests that the HTTP thread serves. */
   readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
 }
 

@@ -3,12 +3,11 @@ import { z } from 'zod';
 import { KEY } from './key-pair.ts';
 import { VOTER_LIST } from './voter-list.ts';
 
-// An invitation is the secret string that `metadctl member invite` prints, and with which a learner joins a cluster by
-// itself. Its text is a prefix, JSON in base64url, and a checksum. The cluster stores only the public key that belongs
-// to its secret.
+// The text of an invitation is a prefix, JSON in base64url, and a checksum. The cluster stores only the public key that
+// belongs to its secret.
 
-// `secret` is the private key of the invitation. `roster` is the voter list (the addresses and public keys of the
-// voters) at the time when the invitation was created. Both field names are part of the text, so they must not change.
+// `secret` is the private key of the invitation. `roster` is the voter list at the time when the invitation was
+// created. Both field names are part of the text, so they must not change.
 const INVITATION = z.object({ secret: KEY, roster: VOTER_LIST });
 
 /** Everything that a learner needs to find the cluster, to verify it, and to be admitted. */

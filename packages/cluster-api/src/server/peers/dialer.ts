@@ -21,7 +21,6 @@ export class PeerDialer {
     /** Starts one attempt and reports its result later. Returns a function that cancels it. */
     readonly open: (settle: (result: DialResult) => void) => () => void;
     readonly limits: Pick<PeerLimits, 'redialMinMs' | 'redialMaxMs'>;
-    /** Returns a random number in [0, 1). */
     readonly random: () => number;
   }) {
     this.#open = options.open;

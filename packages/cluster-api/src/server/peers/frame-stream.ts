@@ -23,7 +23,6 @@ export class FrameStream {
   readonly #options: FrameStreamOptions;
   readonly #bulk: BulkQueue;
   readonly #parser: FrameParser;
-  /** Reassembles the frames that arrive in fragments. */
   readonly #fragmentParser: FrameParser;
   readonly #awaitingQuiet: (() => void)[] = [];
 

@@ -1,4 +1,3 @@
-/** Limits for the peer connections of one node. */
 export interface PeerLimits {
   /** Maximum size of a frame, without its length prefix. */
   readonly maxFrameBytes: number;

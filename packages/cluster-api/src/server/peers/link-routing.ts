@@ -28,7 +28,6 @@ export interface LearnerAcceptor {
  */
 export abstract class LinkRouting {
   protected abstract linkTo(node: NodeId): PeerLink | null;
-  /** Called when messages for `node` were dropped. */
   protected abstract dropped(node: NodeId): void;
 
   send(messages: readonly Message[]): void {

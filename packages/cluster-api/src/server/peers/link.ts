@@ -64,7 +64,6 @@ export class PeerLink {
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
   readonly #peerQueries = new OpenCalls(unresponsive);
   readonly #closeSignal = new AbortController();
-  /** Number of the peer's calls that are being executed. */
   #callsBeingAnswered = 0;
   /** Cancels the membership changes among those calls, by id. */
   readonly #changesBeingAnswered = new Map<number, AbortController>();
@@ -178,7 +177,6 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Sends a peer query (wire/peer-query-call.ts). */
   queryPeer(question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
     const { id, outcome } = this.#peerQueries.expect(timeoutMs);
     this.#sendOrDrop({ type: 'peerQueryCall', id, question });
@@ -231,7 +229,6 @@ export class PeerLink {
     this.#frames.end();
   }
 
-  /** Closes at once. */
   destroy(reason: string): void {
     this.#noteCloseReason(reason);
     this.#socket.destroy();
@@ -268,7 +265,6 @@ export class PeerLink {
     return queued === 0 || queued + bytes <= this.#options.limits.maxQueuedBytes;
   }
 
-  /** Sends a frame that may be lost. */
   #sendOrDrop(frame: PeerFrame): void {
     if (this.#canSend() && this.#hasCapacity(frame)) this.#frames.write(frame);
   }

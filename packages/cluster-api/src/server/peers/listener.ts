@@ -42,7 +42,6 @@ export interface AcceptedConnection {
  */
 export class PeerListener {
   readonly #options: ListenerOptions;
-  /** Sockets that are closing after a response. */
   readonly #closingSockets = new Set<Duplex>();
   #isRunning = false;
   #refusalWhileStopped = NOT_RUNNING;

@@ -7,7 +7,6 @@ import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import type { IdentifyOutcome, PeerHandlers } from './transport.ts';
 import type { ProtocolRange } from './wire/protocol.ts';
 
-/** The member that a dial should reach. */
 export interface DialledMember {
   readonly node: NodeId;
   readonly record: NodeRecord;

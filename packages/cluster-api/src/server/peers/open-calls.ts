@@ -43,7 +43,6 @@ export class OpenCalls<Outcome> {
     call.resolve(outcome);
   }
 
-  /** Resolves all open calls as unanswered. */
   abandon(message: string): void {
     for (const id of [...this.#open.keys()]) this.settle(id, this.#unanswered(message));
   }

@@ -61,7 +61,6 @@ export interface TcpTransport extends PeerTransport {
   ping(to: NodeId): void;
   /** Asks a voter to sign an identity token. */
   signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome>;
-  /** Sends a peer query: a question about a member's request log, gateways or manage address. */
   queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome>;
   /** How long this node has had no link with a member. Null if it has one, and for an invited learner. */
   awayMs(node: NodeId): number | null;

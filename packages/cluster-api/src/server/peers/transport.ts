@@ -16,7 +16,6 @@ import type { TokenOutcome } from './wire/token-call.ts';
 // invited/voter-links.ts implements the transport of an invited learner. tcp-transport.ts implements that of all other
 // nodes, the trusted ones.
 
-/** The callbacks of a transport to its node. */
 export interface PeerHandlers {
   /**
    * Returns the identity of this node. For the peer `to` it includes what this node remembers of that peer's disk.
@@ -38,14 +37,10 @@ export interface PeerHandlers {
   signToken?(request: SigningRequest): Promise<TokenOutcome>;
   /** Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no response. */
   status?(): Promise<string>;
-  /**
-   * Answers a peer query: a question about this node's request log, gateways or manage address. Never rejects. Default:
-   * no response.
-   */
+  /** Answers a peer query. Never rejects. Default: no response. */
   answerPeerQuery?(question: string): Promise<PeerQueryOutcome>;
   /** Handles a frame of a snapshot transfer. Responses go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
-  /** Handles the digests of what a peer has applied. */
   digests(marks: readonly DigestMark[], from: PeerIdentity): void;
   /** Handles a frame of a consistency check, or of a repair. */
   comparison?(frame: ComparisonFrame, from: PeerIdentity): void;

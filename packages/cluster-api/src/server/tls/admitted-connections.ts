@@ -20,7 +20,6 @@ export interface TlsPolicy {
   readonly sharedKeys: readonly SharedKey[];
 }
 
-/** The result of the TLS handshake with a client. */
 export interface TlsHandshake {
   /** The client's certificate. Null if it has presented none, or one that is not trusted. */
   readonly presented: PresentedCertificate | null;
@@ -34,7 +33,6 @@ export interface TlsHandshake {
 
 const handshakes = new WeakMap<Duplex, TlsHandshake>();
 
-/** Returns the TLS handshake of an admitted connection, or null for a plain connection. */
 export function handshakeOf(socket: Duplex): TlsHandshake | null {
   return handshakes.get(socket) ?? null;
 }

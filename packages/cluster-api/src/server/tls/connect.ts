@@ -42,7 +42,6 @@ const SHARED_KEY_SUITES = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256';
 /** The TLS settings to try, in order of preference, until one of them connects. Null stands for a plain connection. */
 export type WaysToConnect = readonly (ClientTls | null)[];
 
-/** A connection to a server. */
 export interface Connection {
   readonly socket: Socket;
   /** The TLS settings with which the connection was opened. Null: it is plain. */
@@ -113,7 +112,6 @@ function connectTls(target: { readonly host: string; readonly port: number }, wa
   });
 }
 
-/** The server does not know the shared key. */
 export class SharedKeyError extends Error {
   constructor(options?: ErrorOptions) {
     super(

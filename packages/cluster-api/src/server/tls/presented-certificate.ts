@@ -50,7 +50,6 @@ function authoritiesIn(ca: string): readonly X509Certificate[] {
   return lastRead.certificates;
 }
 
-/** Reads the certificates of the connections that TLS has verified with one `tls_ca`. */
 export class PresentedCertificates {
   readonly #ca: string | null;
   /**

@@ -51,7 +51,6 @@ const SUMMARIES: Readonly<Record<string, string>> = {
 
 const standard = new Help();
 
-/** How the help of every command differs from commander's. */
 export const HELP: HelpConfiguration = {
   // By default, commander does not wrap descriptions that have fewer than 40 columns, as in `host --help`.
   minWidthToWrap: 20,

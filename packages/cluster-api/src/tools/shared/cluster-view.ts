@@ -244,7 +244,6 @@ export function isStatusHidden({ noAnswer, isConnected }: Pick<Member, 'noAnswer
   return isConnected && (noAnswer?.cause === 'noToken' || noAnswer?.cause === 'noTls');
 }
 
-/** Whether the member reports a thread that is stuck. */
 export function isStuck({ status }: Pick<Member, 'status'>): boolean {
   return (status?.stuck_threads.length ?? 0) > 0;
 }

@@ -172,7 +172,6 @@ export function wasRepairedLately({ status }: Member): boolean {
   return Date.now() - Date.parse(status?.last_repair?.time ?? '') < RECENT_REPAIR_MS;
 }
 
-/** Returns a fault for each member that has replaced its state in the last day. */
 export function findRepairFaults({ members }: ClusterView): Fault[] {
   return members.filter(wasRepairedLately).flatMap(({ id, status }) => {
     if (!status?.last_repair) return [];

@@ -15,7 +15,6 @@ import { overruledPart } from '@metad/metad-api/internal/access';
  */
 const MAX_DERIVED = 10_000;
 
-/** Returns the rules that the user has written: those that are not derived. */
 export function withoutDerivedRules(rules: readonly AccessRule[]): AccessRule[] {
   const overruledPathsOf = overruledPathFinder(rules);
   const derivable = new Set<string>();

@@ -125,7 +125,6 @@ export function dataDifference(path: string, { from, to }: Pick<Difference, 'fro
 /** The part of a difference that says what changes. */
 type Subject = Omit<Difference, 'from' | 'to'>;
 
-/** Returns the subject of a difference in the content of a host's boot file. */
 export function bootFileSubject(host: string, name: string): Subject {
   return { kind: 'file', place: `file ${host}/${name}`, file: { host, name } };
 }

@@ -47,7 +47,6 @@ export function warningTexts({ warnings = [], warningDetails }: Warned, wordings
   });
 }
 
-/** Returns the warnings, except those whose details match `isLeftOut`. */
 export function warningsExcept(
   { warnings = [], warningDetails }: Warned,
   isLeftOut: (details: ProblemDetails) => boolean,

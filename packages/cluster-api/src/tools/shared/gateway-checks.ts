@@ -221,7 +221,6 @@ export function summaryOf(gateway: GatewayStatus) {
   };
 }
 
-/** The facts of one gateway, as labels and printable texts. */
 export function factsOf(gateway: GatewayStatus): [label: string, text: string][] {
   const { removed, markedOff, addresses, key } = gateway;
   const { heard, release, guard, ca, nics } = summaryOf(gateway);

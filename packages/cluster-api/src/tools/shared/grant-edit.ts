@@ -9,13 +9,11 @@ export type MappingKeyEdit = readonly [key: string, target: Target | null];
 
 /** The changes of a mapping and its rules, named like the flags of metadctl. */
 export interface GrantFlags {
-  /** The keys of the mapping to set or remove. */
   readonly path?: readonly MappingKeyEdit[];
   /** The paths of the data that get an allowing rule. */
   readonly allow?: readonly string[];
   /** The paths of the data that get a forbidding rule. */
   readonly forbid?: readonly string[];
-  /** The paths whose rules are removed. */
   readonly remove_rule?: readonly string[];
   /** Removes the allowing rules first, so that the mapping decides again what is allowed. */
   readonly reset_rules?: true | undefined;

@@ -121,7 +121,6 @@ function hasMissedRemoval({ asked, members }: ClusterView): boolean {
   return !(asked.id in newest.membership.nodes);
 }
 
-/** Returns a fault if no leader has given its status. */
 export function findLeaderFault(view: ClusterView): Fault | null {
   const { asked, leader, members } = view;
   if (leader !== null) return null;

@@ -29,7 +29,6 @@ export interface DataAsRead {
 export interface Uncovered {
   /** The branches to delete as a whole. None is below another. */
   readonly branches: readonly string[];
-  /** The hidden values that these deletions remove. */
   readonly differences: readonly Difference[];
   /**
    * The conditions on data outside the roots, on which these additions rely. There are two kinds: `present` for a path
@@ -105,13 +104,11 @@ function comesBackWarning(path: string): string {
   return `${printable(path)} has a value that is hidden by the values below it, and this credential is not allowed to remove the hidden value. That value will become visible to clients again once all values below the path are deleted`;
 }
 
-/** Returns the nearest of `paths` that is at or above `path`. */
 export function findAtOrAbove(path: string, paths: Pick<ReadonlySet<string>, 'has'>): string | null {
   for (let at: string | null = path; at !== null; at = parentOf(at)) if (paths.has(at)) return at;
   return null;
 }
 
-/** Reads the hidden values at and below the roots. */
 async function readHidden(
   client: MetadManageClient,
   roots: readonly string[],
@@ -130,7 +127,6 @@ async function readHidden(
   return all;
 }
 
-/** Returns a path with content that is below the branch, but outside the roots. */
 async function findPathOutsideRoots(
   client: MetadManageClient,
   branch: string,

@@ -99,7 +99,6 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
   EXPIRING,
 ];
 
-/** Returns the first check that finds a problem in this learner. */
 export function firstProblemOf(learner: InvitedMember, view: ClusterView): LearnerCheck | undefined {
   return LEARNER_CHECKS.find(({ has }) => has(learner, view));
 }
@@ -144,7 +143,6 @@ export function isCatchingUp(learner: InvitedMember, view: ClusterView): boolean
   return !hasCaughtUp(learner) && !anyOf(STUCK, DAMAGED, ...BAD_DISK)(learner, view);
 }
 
-/** Whether the learner has a problem, or is still catching up. */
 export function isUnwell(learner: InvitedMember, view: ClusterView): boolean {
   return firstProblemOf(learner, view) !== undefined || isCatchingUp(learner, view);
 }

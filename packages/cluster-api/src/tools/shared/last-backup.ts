@@ -10,7 +10,6 @@ function recordsOf({ asked, leader, members }: ClusterView): ClusterStatus {
   return leader ?? statuses[0] ?? asked;
 }
 
-/** Returns the record of the last backup in any place. */
 export function lastBackupOf(view: ClusterView): LastBackup | null {
   return recordsOf(view).last_backup ?? null;
 }

@@ -25,7 +25,6 @@ interface AffectedMembers {
   readonly hasQuorum: boolean;
 }
 
-/** A health check of one member, for one problem. */
 export interface MemberCheck {
   readonly has: (member: Member, view: ClusterView) => boolean;
   readonly describe: (affected: AffectedMembers, view: ClusterView) => Fault;
@@ -301,7 +300,6 @@ export function awaitsSnapshot({ id }: Member, { leader }: ClusterView): boolean
   return leader?.snapshots_to?.includes(id) === true;
 }
 
-/** Creates a check for stale members with one cause, which `has` detects. */
 function staleBy(
   has: MemberCheck['has'],
   remedy: (affected: AffectedMembers, view: ClusterView) => string,

@@ -5,10 +5,8 @@ import type { Parsed } from './files/tree.ts';
 
 // Compares values of the data, and builds the batch operations that write them.
 
-/** Values by path. */
 export type Values = ReadonlyMap<string, string>;
 
-/** The values at and below a path, before and after a command. */
 export interface PathChange {
   readonly path: string;
   readonly before: Values;

@@ -7,12 +7,10 @@ import { subtractChecksums } from '../checksums/checksum-writer.ts';
 // for rows of the table `kept`, which has the old values that an undo restores. LargeEdits creates an aside table and
 // restores its rows. KeptValues removes the table after its version has expired.
 
-/** The name of an aside table. */
 export function asideTable(tree: TreeName, version: Version): string {
   return `kept_${tree}_${version}`;
 }
 
-/** The existing aside tables of a version. */
 export function asideTables(
   db: Database.Database,
   version: Version,

@@ -32,7 +32,6 @@ export function areUndoable(values: readonly PriorValue[]): boolean {
   return values.every(([, , , removed]) => removed === undefined);
 }
 
-/** Reads the names in the column `changes`. */
 export function decodeNames(text: string): readonly (ChangedName | PriorValue)[] {
   return JSON.parse(text);
 }

@@ -8,9 +8,8 @@ import type { Version } from '../../commands/version.ts';
 import { decodeRules } from '../tables/rule-table.ts';
 
 /**
- * Reads the stored mappings and rules by client. A client is an address in a network: `10.0.0.5`, or `10.0.0.5@red`
- * outside the default network. Its mapping is the branch `/CLIENT` of the mapping tree, and the column `rules.host` has
- * the client too. Must run inside a transaction.
+ * Reads the stored mappings and rules by client. A client's mapping is the branch `/CLIENT` of the mapping tree, and
+ * the column `rules.host` has the client too. Must run inside a transaction.
  */
 export class ClientRows {
   readonly #statements: ReturnType<typeof prepareStatements>;

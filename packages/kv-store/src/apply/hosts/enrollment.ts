@@ -27,7 +27,6 @@ interface EnrollSettings {
 
 export type VmFacts = Pick<EnrollHost, 'network' | 'uuid' | 'nics' | 'tags' | 'proof'>;
 
-/** Why a VM is not enrolled. */
 export type EnrollmentObstacle =
   | { readonly cause: 'off' | 'noUuid' | 'tooManyProfiles' }
   /** `host` already owns this NIC of the VM. `host` is empty if the NIC has a mapping or rules, but no host. */
@@ -115,7 +114,6 @@ export function mayBeEnrolledName(name: string): boolean {
   return ENROLLED_NAME.test(name);
 }
 
-/** Returns the fields of the host that is created for a VM. */
 export function enrolledParts(
   registry: RegistryView,
   name: string,

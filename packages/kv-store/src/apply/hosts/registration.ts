@@ -24,7 +24,6 @@ import { mapsSeed } from './registry-view.ts';
 /** Maximum number of keys in the mapping of a registration, because `firstGrantOf` sorts them without yielding. */
 const MAX_KEYS = 100;
 
-/** The plan of a registration. */
 export interface Registration {
   readonly hosts: readonly PutHost[];
   /** The commands on data, mappings, rules and settings that the write expands to. */

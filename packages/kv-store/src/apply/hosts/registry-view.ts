@@ -75,7 +75,6 @@ export interface RecordPage {
   readonly limit: number;
 }
 
-/** The number of names in a page, and the last of them. */
 export interface PageSpan {
   readonly count: number;
   readonly last: string | null;
@@ -189,7 +188,6 @@ export class RegistryView {
     return this.#parsed('range', name);
   }
 
-  /** The session mode that a host has for all its addresses. */
   session(host: string): SessionMode | undefined {
     const value = this.row('session', host)?.value;
     return SESSION_MODES.find((mode) => mode === value);
@@ -233,7 +231,6 @@ export class RegistryView {
       : undefined;
   }
 
-  /** The current instance id of a stored host. */
   instanceIdOf(host: HostRecord): string {
     return (host.followsSeed ? this.seededInstanceId(host.addresses) : undefined) ?? host.instanceId;
   }

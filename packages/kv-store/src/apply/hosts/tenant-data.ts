@@ -17,7 +17,6 @@ interface Edits {
   readonly rows: ClientRows;
 }
 
-/** The record of a host or a profile. */
 type Owner = Pick<HostRecord, 'tenant'> & Partial<Pick<HostRecord, 'id' | 'isRegistered'>>;
 
 /** A host that exists only because of a mapping has no tenant, and does not own the data. */

@@ -23,7 +23,6 @@ export interface BackupPlaceRecord {
   readonly isWatched: boolean;
 }
 
-/** Returns the records of all places, by name. */
 export function readBackupPlaces(stored: Pick<SettingsReader, 'settings'>): BackupPlaceRecord[] {
   return stored
     .settings(BACKUP_PLACE_SETTING)

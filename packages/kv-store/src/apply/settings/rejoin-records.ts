@@ -2,10 +2,10 @@ import type { Membership } from '@metad/raft-core';
 import type { Setting } from '../../commands/state-content.ts';
 import type { SettingsReader } from './key-set.ts';
 
-// An invited learner is a read replica that joins the cluster by itself, with a secret invitation that allows a number
-// of uses. Its first join counts as one use, and gives it a rejoin record. With that record it can join again after an
-// absence, without another use. The records and the counts of uses are settings, but they create no version. So a group
-// of learners that scales up and down can't push an operator's changes out of the history.
+// The first join of an invited learner counts as one use of its invitation, and gives the learner a rejoin record. With
+// that record it can join again after an absence, without another use. The records and the counts of uses are settings,
+// but they create no version. So a group of learners that scales up and down can't push an operator's changes out of
+// the history.
 
 /** The setting of a rejoin record is this prefix and the node id. */
 export const REJOIN_SETTING = 'learner-pass/';

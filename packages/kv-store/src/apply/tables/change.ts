@@ -28,7 +28,6 @@ export type Change =
 export interface ChangedLeaves {
   /** The paths of the changed leaves. The leaves that appeared come first. */
   readonly paths: readonly string[];
-  /** The number of paths that appeared. */
   readonly appeared: number;
 }
 
@@ -57,7 +56,6 @@ export type TreeChange = ChangedLeaves | 'many';
 export interface ChangedRows {
   readonly data: TreeChange | null;
   readonly mapping: TreeChange | null;
-  /** The clients whose rules changed. */
   readonly rules: readonly string[] | null;
   /** Whether any settings changed. Settings do not affect readers of the trees. */
   readonly hasNewSettings?: boolean;

@@ -33,7 +33,6 @@ export function readHiddenPage(db: Database.Database, path: string, after: strin
   };
 }
 
-/** The paths of all hidden values at and below `path`. */
 export function findHidden(db: Database.Database, path: string): string[] {
   const paths: string[] = [];
   let after: string | null = null;

@@ -120,7 +120,6 @@ export class LargeEdits {
     return removedLeaves;
   }
 
-  /** Whether there is an aside table of this version. */
   hasAside(removedBy: Version): boolean {
     return asideTables(this.#db, removedBy).some(({ tree }) => tree === this.#tree);
   }

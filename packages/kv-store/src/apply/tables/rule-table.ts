@@ -40,7 +40,6 @@ export class RuleTable {
     return changed.length === 0 ? null : changed;
   }
 
-  /** Marks all rules as set by this version. */
   touchAll(version: Version): void {
     this.#touchAll.run(version);
   }

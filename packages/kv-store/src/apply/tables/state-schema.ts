@@ -81,9 +81,8 @@ const SETTINGS_TABLE = `
 `;
 
 /**
- * Hosts (the records of VMs), address ranges, networks and their indexes; see RegistryView. `version` is the version
- * that set the value. For a host, `touched` is the last version that changed any part of it, such as a boot file. Empty
- * below `HOSTS_LEVEL`.
+ * Hosts, address ranges, networks and their indexes; see RegistryView. `version` is the version that set the value. For
+ * a host, `touched` is the last version that changed any part of it, such as a boot file. Empty below `HOSTS_LEVEL`.
  */
 const REGISTRY_TABLE = `
   CREATE TABLE registry (
@@ -96,7 +95,6 @@ const REGISTRY_TABLE = `
   ) STRICT;
 `;
 
-/** Creates an empty table with the same columns as the state's other trees. */
 export function createTreeTable(db: Database.Database, tree: TreeName, name: string = tree): void {
   db.exec(treeTable(tree, name));
   if (hasChecksums(db)) db.exec(`ALTER TABLE main.${name} ADD COLUMN ${CHECKSUM_COLUMN}`);

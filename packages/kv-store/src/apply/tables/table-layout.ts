@@ -17,7 +17,6 @@ import { STATE_FORMAT } from './state-schema.ts';
  */
 const MAPPING_TABLE = /^(mapping|kept_mapping_\d+)$/;
 
-/** The tables of the attached database `schema` that have the old layout. */
 export function tablesInOldLayout(db: Database.Database, schema = 'main'): string[] {
   return db
     .prepare<[string], string>('SELECT name FROM pragma_table_list WHERE schema = ? AND wr')

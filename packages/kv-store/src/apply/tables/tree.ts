@@ -145,7 +145,6 @@ export class Tree {
     return { paths: [...appeared, ...shownBefore], appeared: appeared.length };
   }
 
-  /** Whether there is no row at or below the path. */
   #isBranchEmpty(path: string): boolean {
     const { from, to } = rangeBelow(path);
     return this.#statements.isBranchEmpty.get(path, from, to) === 1;

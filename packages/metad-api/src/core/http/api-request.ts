@@ -37,7 +37,6 @@ export interface ApiRequest {
   disconnect?(): void;
 }
 
-/** The unread body of a request. */
 export interface BodySource {
   /** The length in bytes that the client announced. 0 if it did not. */
   readonly announced: number;
@@ -46,7 +45,6 @@ export interface BodySource {
   read(sink: BodySink): void;
 }
 
-/** Receives the chunks of a request body. */
 export interface BodySink {
   /** Takes the next chunk. Returns false to stop reading. */
   take(chunk: Uint8Array): boolean;
@@ -63,7 +61,6 @@ export type Requester = Pick<ApiRequest, 'claimant' | 'onGone'>;
 /** The parts of a request that say who sent it. */
 export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'gatewayKey' | 'header'>;
 
-/** Finds the budget account that a request is charged to. */
 export type BudgetAccountOf = (request: Sender) => BudgetAccount;
 
 /** Charges a request to the address of its connection, as the manage port and the cluster port do. */

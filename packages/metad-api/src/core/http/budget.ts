@@ -19,14 +19,12 @@ export interface BudgetAccount {
   readonly sharesConnection?: boolean;
 }
 
-/** Returns the budget account of a client of which only the address is known. */
 export function budgetAccountAt(address: string): BudgetAccount {
   return { name: subnetOf(address), rank: 'client' };
 }
 
 /** The amount of a budget that one account uses at present. */
 export interface Share {
-  /** The account that is charged. */
   readonly claimant: BudgetAccount;
   used: number;
 }
@@ -34,7 +32,6 @@ export interface Share {
 /** The figures of a budget, for metrics. */
 export type BudgetUse = Pick<Budget, 'used' | 'limit'>;
 
-/** The fraction of a budget that all unknown clients may use together. */
 const UNKNOWN_CLIENTS_FRACTION = 1 / 4;
 
 /**

@@ -1,9 +1,9 @@
 import { canonicalMac, DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import { canonicalAddress } from './ip-address.ts';
 
-// A client is named `ADDRESS` in the default network, and `ADDRESS@NETWORK` in any other network. A network is a named
-// address space: the same address in two networks is two clients. Mappings, rules, session tokens and budgets all use
-// this name. Ranges are named in the same way: `10.0.8.0/24@red`. The address is an IP address or a MAC address.
+// A client is named `ADDRESS` in the default network, and `ADDRESS@NETWORK` in any other network. Mappings, rules,
+// session tokens and budgets all use this name. Ranges are named in the same way: `10.0.8.0/24@red`. The address is an
+// IP address or a MAC address.
 
 export const NETWORK_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 export const EXPECTED_NETWORK =

@@ -2,7 +2,6 @@ import { isIPv4, isIPv6 } from 'node:net';
 import ipaddr from 'ipaddr.js';
 import { BoundedCache } from '../bounded-cache.ts';
 
-/** Prefix of an IPv4-mapped IPv6 address. */
 const MAPPED = '::ffff:';
 const [ZERO, DOT] = [0x30, 0x2e];
 
@@ -203,7 +202,6 @@ export function readAddress(text: string): string | null {
   return canonicalAddress(address.replace(/%.*$/s, ''));
 }
 
-/** Whether the text is an IP address, or a range written as ADDRESS/PREFIX. */
 export function isAddressRange(text: string): boolean {
   return readPrefix(text) !== null;
 }

@@ -118,7 +118,6 @@ export function sentMarkOf(
   return socket.bytesWritten - socket.writableLength - (socket._handle?.writeQueueSize ?? 0);
 }
 
-/** Sends a body of `length` bytes, and ends the response. */
 export function sendBody(outgoing: Writable, body: Body | Buffer, length: number): void {
   // ASCII needs no encoding.
   if (typeof body === 'string') outgoing.end(body, body.length === length ? 'latin1' : 'utf8');

@@ -19,7 +19,6 @@ export interface RequestReport {
   readonly isShed?: true | undefined;
 }
 
-/** The route of event streams. */
 export const STREAM_ROUTE = 'stream';
 /** The route of requests that the HTTP server has refused. Their duration is unknown. */
 export const MALFORMED_ROUTE = 'malformed';
@@ -48,7 +47,6 @@ export interface AuditEntry {
   readonly app: RequestReport['app'];
   /** The name of the credential. Null for the port's own token, and for an unknown client. */
   readonly name: string | null;
-  /** The client's address. */
   readonly address: string | null;
   readonly method: string;
   /** Without the query. */
@@ -90,7 +88,6 @@ export class Exchange {
     this.#observer.onRequest?.(this.isShed ? { ...report, isShed: true } : report);
   }
 
-  /** Reports a request for the audit log. */
   audit(entry: Omit<AuditEntry, 'app' | 'method' | 'requestId'>): void {
     const [app, method, requestId] = [this.#app, this.#method, this.requestId];
     this.#observer.onAudit?.({ app, method, ...entry, requestId, ...(this.isShed && { isShed: true }) });

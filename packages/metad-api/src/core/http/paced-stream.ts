@@ -11,9 +11,7 @@ const ROUND_BYTES = 128 * 1024;
 const MIN_SLICE_BYTES = 1024;
 
 interface Link {
-  /** By guest: the number of its streams that are sending. */
   readonly guests: Map<string, number>;
-  /** The streams that are waiting for a ping to be acknowledged. */
   readonly waiting: (() => void)[];
 }
 

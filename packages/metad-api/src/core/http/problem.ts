@@ -59,7 +59,6 @@ export interface Problem {
   readonly details?: Partial<ProblemDetails> & Readonly<Record<string, Detail>>;
 }
 
-/** The message and the details of a problem or a warning. */
 export type MessageWithDetails = Pick<Problem, 'message' | 'details'>;
 
 type Detail = null | number | string | { readonly [name: string]: Detail };

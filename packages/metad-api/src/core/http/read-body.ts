@@ -30,7 +30,6 @@ export function readBody(
   });
 }
 
-/** Collects one body as text, and charges its bytes to the budget. */
 class BodyCollector implements BodySink {
   readonly #request: Pick<ApiRequest, 'claimant' | 'onDone'>;
   readonly #limits: BodyLimits;

@@ -1,7 +1,6 @@
 import { canonicalPath, hasDotName, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, type Problem, refuse } from './problem.ts';
 
-/** A parsed request target: the path and the query of the request line. */
 export interface Target {
   /** Decoded and canonical. */
   readonly path: string;

@@ -50,7 +50,6 @@ export interface ManageApp {
  */
 export function createManageApp(options: {
   readonly parts: ManageParts;
-  /** Adds the routes of features. */
   readonly addRoutes?: (app: PortApp, port: RouteContext) => void;
   readonly transfers: Transfers;
   readonly observer: Observer;

@@ -13,7 +13,6 @@ import type { WaitEnd, Waiter, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { heartbeat, OPENING, STOPPING, type StateEvent, stateEventOf } from './state-event.ts';
 
-/** A request for a stream, and the callbacks that the stream needs. */
 interface StreamRequest extends WaitQuery {
   /** The version that the client has seen; null for none. */
   readonly since: Version | null;

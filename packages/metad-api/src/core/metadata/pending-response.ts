@@ -175,7 +175,6 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     return this.#openRequest?.isCurrent === true && this.#findEnd() === null;
   }
 
-  /** Tells the request log that the request stays open. */
   noteOpen(kind: 'wait' | 'stream', open: OpenRequest): void {
     this.#openRequest = open;
     if (!this.#hasBegun) this.#parts.recorder?.hold(this, kind);

@@ -15,7 +15,6 @@ export const PREFLIGHT = answerOf({
   headers: PREFLIGHT_HEADERS,
 });
 
-/** Whether the request is a long poll or opens an event stream. */
 export function isLongPollOrStream(request: ApiRequest, query: URLSearchParams | null): boolean {
   if (request.method !== 'GET') return false;
   return prefersEvents(request.header('accept')) || (query !== null && isWait(query));

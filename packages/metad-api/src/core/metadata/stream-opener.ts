@@ -27,7 +27,6 @@ const FIELDS = Object.entries({
   'X-Accel-Buffering': 'no',
 }).flat();
 
-/** The format of the state within an event. */
 const EVENT_FORM = { format: 'json', pretty: false } as const;
 
 interface OpenerParts {

@@ -44,7 +44,6 @@ export function addRoute<Route extends RouteConfig>(
   for (const one of [middleware, validating].flat()) app.on(route.method, route.path, one);
 }
 
-/** Whether `addRoute` has added the route with this declaration. */
 export function isAdded(declared: RouteConfig | undefined): boolean {
   return declared !== undefined && addedRoutes.has(declared);
 }

@@ -61,7 +61,6 @@ export class Endpoints {
       .find((basePath) => isAtOrBelow(path, basePath));
   }
 
-  /** Whether any route has this query parameter. */
   hasParameter(name: string): boolean {
     this.#parameters ??= new Set(declarationsOf(this.#app).flatMap(({ request }) => namesIn(request?.query)));
     return this.#parameters.has(name);

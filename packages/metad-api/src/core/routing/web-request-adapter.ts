@@ -71,7 +71,6 @@ export function webBody(request: Pick<Request, 'headers' | 'body'>): BodySource 
   };
 }
 
-/** Returns the request target: the path and the query of the URL. */
 export function targetOf({ url }: Request): string {
   const { pathname, search } = new URL(url);
   return pathname + search;

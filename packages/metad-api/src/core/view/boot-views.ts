@@ -42,7 +42,6 @@ export interface Boot extends HostFacts {
 
 /** The parts of a host's record that guests see. */
 export interface HostFacts {
-  /** The name of the host. */
   readonly host: string;
   /** Only for an enrolled host: the name of its VM as a DNS name. It replaces `host` as the default host name. */
   readonly vmLabel?: string;

@@ -57,7 +57,6 @@ export function isForwarded(request: Sender): boolean {
   );
 }
 
-/** The caller of a forwarded request that is refused with this message. */
 export function refusedProxy(message: string): Caller {
   return { client: null, via: 'connection', refusal: { reason: 'forbidden', message }, fault: message };
 }

@@ -19,7 +19,6 @@ export const INSTANCE_ID = `${SEED}/meta-data/instance-id`;
 /** NixOS requests EC2's version `1.0`. Other paths below `/1.0` are ordinary data. */
 const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud|1\.0\/(?:meta|user)-data)(?:\/|$)/;
 
-/** Whether a data source of cloud-init may request this path. */
 export function isSourcePath(path: string): boolean {
   return SOURCES.test(path);
 }

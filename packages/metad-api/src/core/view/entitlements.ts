@@ -7,10 +7,7 @@ import type { Boot, BootViews } from './boot-views.ts';
 import { type Mapping, readMapping, withProfiles } from './mapping.ts';
 import { findRange } from './ranges.ts';
 
-/**
- * Everything that decides what a client (an address in a network) sees: its access rules, its mapping and its host's
- * boot files. Immutable.
- */
+/** Everything that decides what a client sees: its access rules, its mapping and its host's boot files. Immutable. */
 export interface Entitlement {
   /** Equal ids mean equal content. `EntitlementReader` uses a digest, so an id outlasts any cache. */
   readonly id: number | string;
@@ -46,7 +43,6 @@ export function sharedSourceOf(client: string, entitlement: Entitlement): string
 /** The entitlement of a client that can't be identified, or that has no rules and no mapping. */
 export const NO_ENTITLEMENT: Entitlement = { id: 0, access: null, mapping: null, hasRules: false };
 
-/** The rules and the mapping that are stored for a client. */
 export interface OwnGrant {
   readonly rules: Grant['rules'];
   readonly mapping: Mapping | null;

@@ -11,7 +11,6 @@ export interface ReadLimits {
   readonly yieldsAfter?: number;
 }
 
-/** The limits of a response of the metadata API. */
 export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 1024 * 1024 };
 
 export type LeafPages = Pick<StateView, 'leavesPage'>;

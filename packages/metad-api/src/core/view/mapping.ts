@@ -15,7 +15,6 @@ export const SELF = '/self';
 /** Browsers request this path on their own. It is never data. */
 export const FAVICON = '/favicon.ico';
 
-/** One key of a client's mapping. */
 export interface MappedKey {
   /** Relative to `/self`: `/node`, or `/peers/first` for a key in a group. */
   readonly key: string;
@@ -86,7 +85,6 @@ export function findMapped(mapping: Mapping | null, below: string): MappedPath {
   return keys.length > 0 ? { type: 'group', keys } : { type: 'unmapped' };
 }
 
-/** Groups mapping keys by their first name. */
 export function keysByName(keys: readonly MappedKey[]): Map<string, MappedKey[]> {
   return Map.groupBy(keys, ({ key }) => key.slice(1, `${key}/`.indexOf('/', 1)));
 }

@@ -1,14 +1,10 @@
 import type { Binding, SessionMode, StateView } from '@metad/kv-store/internal';
 import { type Feed, RecordCache } from './record-cache.ts';
 
-/**
- * The owner of an address, which is a host (the record of a VM). It contains only the fields that session tokens and
- * open requests depend on.
- */
+/** The host that owns an address, with only the fields that session tokens and open requests depend on. */
 export interface Owner extends Pick<Binding, 'bindsTokens'> {
   /** The id of the address lease. It is new each time that a host gets the address, and never repeats. */
   readonly leaseId: string;
-  /** The host's own session mode, if it has one. */
   readonly session: SessionMode | undefined;
 }
 

@@ -47,7 +47,6 @@ import { addressCommand, putHost, readClient } from '../hosts/routes/host-comman
 import { putProfile } from '../profiles/profile-commands.ts';
 import { rangeOperation } from '../ranges/range-routes.ts';
 
-/** Operations that are applied together, and their preconditions. */
 interface Batch {
   readonly preconditions: readonly Precondition[];
   readonly operations: readonly ContentCommand[];

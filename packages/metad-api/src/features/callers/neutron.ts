@@ -21,7 +21,6 @@ import { readNetwork } from '../networks/networks.ts';
 
 export const INSTANCE_HEADER = 'x-instance-id';
 
-/** Whether the instance id is signed with one of the secrets. */
 export function isSigned(request: Sender, secrets: readonly string[]): boolean {
   const signature = request.header('x-instance-id-signature') ?? '';
   if (!/^[0-9a-f]{64}$/.test(signature)) return false;

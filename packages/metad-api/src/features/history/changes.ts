@@ -78,7 +78,6 @@ export function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'cha
   return author === REPAIR_AUTHOR && changes?.length === 0;
 }
 
-/** The length of the texts in a change. */
 export function charactersIn({ path, before }: HistoryChange): number {
   return path.length + (before?.length ?? 0);
 }

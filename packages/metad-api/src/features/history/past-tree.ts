@@ -102,7 +102,6 @@ function moreThan(limits: ReadLimits): Problem {
   );
 }
 
-/** Yields the paths above `path`, up to and including `top`. */
 function* pathsAbove(path: string, top: string): Generator<string> {
   for (let above = path === top ? null : parentOf(path); above !== null; above = parentOf(above)) {
     yield above;

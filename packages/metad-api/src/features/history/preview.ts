@@ -95,7 +95,6 @@ const PREVIEW_RESPONSES = documentResponses(
     .meta({ id: 'WritePreview' }),
 );
 
-/** Declares the preview route of a write route. */
 export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
   route: Route,
   names: { readonly path: string; readonly operationId: string },

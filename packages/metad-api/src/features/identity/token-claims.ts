@@ -25,7 +25,6 @@ export interface TokenSigner {
   sign(request: SigningRequest): Promise<Checked<string>>;
 }
 
-/** The JWT claims of an identity token. */
 export interface TokenClaims {
   readonly [name: string]: string | number;
   readonly sub: string;

@@ -224,7 +224,6 @@ async function findConflict(
   return host === undefined ? null : tokensDropped(name, `the host ${host}`);
 }
 
-/** Returns a host of the network that requires session tokens, if there is one. */
 async function findHostRequiringTokens(
   network: string,
   { feed }: SessionRouteParts,

@@ -57,7 +57,6 @@ const SCHEMAS = {
   text: MEMBER_SCHEMAS.text,
 };
 
-/** The settings of a network: a named address space, so that tenants can use the same addresses. */
 export type Network = Stored & Required<Pick<Stored, keyof typeof UNSET_NETWORK>>;
 type Stored = { [Name in keyof NetworkSettings]: Exclude<NetworkSettings[Name], undefined> };
 
@@ -156,12 +155,10 @@ export class Networks {
     return this.#records.size;
   }
 
-  /** The names of the networks with `neutron`. */
   get neutron(): ReadonlySet<string> {
     return this.#neutron;
   }
 
-  /** The networks that enroll VMs, with their settings. */
   get enrolling(): [name: string, settings: Network][] {
     return [...this.#records].filter(([, { enroll }]) => enroll !== undefined);
   }
@@ -171,7 +168,6 @@ export class Networks {
     return this.#holding.size > 0 || this.#feed.version !== this.#feed.publishedVersion;
   }
 
-  /** Whether any network lists this peer as a proxy. */
   hasProxy(peerAddress: string): boolean {
     return this.#proxies.covers(peerAddress);
   }

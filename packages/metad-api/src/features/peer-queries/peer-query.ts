@@ -53,7 +53,6 @@ export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' } | GatewayQuery>
 /** Compiled, because a rollout sends each member the names of all hosts. */
 const COMPILED_QUERY = z.compile(QUERY);
 
-/** Returns the text of a query. */
 export function writeQuery(query: PeerQuery): string {
   // Nodes of 0.10.0 omit the details of requests without `detailed`. Delete the field once 0.10.0 is not supported.
   return JSON.stringify({ ...query, detailed: true });

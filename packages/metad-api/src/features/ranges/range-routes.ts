@@ -117,10 +117,7 @@ const SET = createRoute({
   },
 });
 
-/**
- * `/v1/ranges`. A range is a prefix, such as `10.0.8.0/24`, with one mapping and one list of rules for all its
- * addresses that have none of their own.
- */
+/** `/v1/ranges`. */
 export function rangeRoutes(app: PortApp, parts: ManageParts): void {
   addReadRoute(app, LIST, parts, (c) => {
     const query = c.req.valid('query');

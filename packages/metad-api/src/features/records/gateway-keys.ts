@@ -92,7 +92,6 @@ export interface GatewayFlags {
   readonly off: { readonly at: number; readonly runs: readonly string[] };
 }
 
-/** Returns the flags of one kind, by gateway. */
 export function gatewayFlagsIn<Kind extends keyof GatewayFlags>(
   view: SettingsReader,
   kind: Kind,

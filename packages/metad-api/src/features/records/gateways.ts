@@ -142,7 +142,6 @@ export class Gateways {
     );
   }
 
-  /** Returns all keys that are not revoked. */
   keys(view: StateView): GatewayAccess[] {
     const assignments = this.assignments(view);
     return gatewayKeysIn(view).map((key) => accessOf(key, assignments));

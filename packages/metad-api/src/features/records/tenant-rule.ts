@@ -61,12 +61,10 @@ function differ(tenant: string, other: string): boolean {
   return tenant !== other && tenant !== '' && other !== '';
 }
 
-/** Whether the network of `nic` belongs to another tenant. */
 export function isForeign(view: StateView, tenant: string, nic: string): boolean {
   return tenant !== '' && differ(tenant, tenantOfNetwork(view.registry(), networkNameOf(nic)));
 }
 
-/** The names of all records of a NIC begin with this. */
 export function recordPrefixOf(nic: string): string {
   return `${TENANT_RECORDS}${addressOf(nic)}@${networkNameOf(nic)}/`;
 }
@@ -140,7 +138,6 @@ export function accessOfNic(view: StateView, nic: string, vm: RunningVm): 'serve
   return isOtherVm(holder, vm.uuid, vm.markOf?.(nic)) ? 'refused' : 'served';
 }
 
-/** Whether any NIC of a running VM gets metadata. */
 export function isServed(view: StateView, vm: RunningVm): boolean {
   return vm.nics.some((nic) => accessOfNic(view, nic, vm) === 'served');
 }

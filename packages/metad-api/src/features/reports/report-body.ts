@@ -11,7 +11,6 @@ export const MAX_PASSWORD_BYTES = 1020;
 const MAX_KEYS = 8;
 const MAX_NAME_LENGTH = 255;
 
-/** The stored part `boot` of a report. */
 export interface BootReport {
   readonly hostname: string;
   readonly fqdn: string;

@@ -3,8 +3,7 @@ import { badOption, type Checked, ok, refuse } from '../../core/http/problem.ts'
 import { readVersion } from '../../core/http/query-options.ts';
 import { type AnswerVersions, MAX_EARLIER_VERSIONS, NO_ANSWERS, type PathEntry } from './client-record.ts';
 
-// A claim is a guest's statement that it has applied the response of some version, or has failed to. The guest sends it
-// as query parameters of its next read, and the request log keeps it with the entry of that path.
+// A guest sends a claim as query parameters of its next read, and the request log keeps it with the entry of that path.
 
 const NO_CLAIM = ok(null);
 

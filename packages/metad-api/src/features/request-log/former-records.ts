@@ -25,7 +25,6 @@ export interface Untracked {
 export const MAX_FORMER_PATHS = 8;
 const MAX_PER_MACHINE = 4;
 const RECORDS_PER_TIDY = 8;
-/** Each id of a host begins with this. */
 const HOST_ID_PREFIX = 'h-';
 
 /**

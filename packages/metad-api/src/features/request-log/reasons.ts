@@ -48,8 +48,8 @@ export function explainUnknownClient({ via }: Caller): string {
 }
 
 /**
- * Returns the reason for a 404 to a known client. It reads only the entitlement (the client's mapping, rules and boot
- * files), so its duration reveals nothing about the data.
+ * Returns the reason for a 404 to a known client. It reads only the entitlement, so its duration reveals nothing about
+ * the data.
  */
 export function explainMissing(entitlement: Entitlement, path: string): string {
   if (bootAt(entitlement, path) !== null) return 'the boot files of the host have nothing at this path';

@@ -25,11 +25,9 @@ export interface GuestStatus {
 
 /** The refusals of one address since this node last served it. */
 export class Refusal {
-  /** The cause of the last refusal. */
   cause: RefusalCause;
   /** The number of long polls and streams that are open, but will get no data. */
   open = 0;
-  /** The time of the last refusal. */
   #last: number;
   /**
    * The times of two refusals that are at least `GRACE_MS` apart. Both advance as more refusals arrive. For a guest

@@ -49,7 +49,6 @@ const REGISTERED: ClientCategory = { type: 'registered', group: '' };
  * whose addresses did not fit, and `ClientRecord.forgotten` for one client.
  */
 export class RequestLog {
-  /** The last loss, if there was one. */
   loss: Loss | null = null;
   /** Called when an address no longer has a host, a mapping or rules. */
   onUnregistered: ((record: ClientRecord) => void) | null = null;

@@ -72,7 +72,6 @@ export function* readNames(
   return { items, last: null };
 }
 
-/** Lists the hidden values at and below a path. */
 export function* readHidden(
   view: Pick<StateView, 'hiddenPage' | 'value'>,
   { path, after, limit }: PageRequest,

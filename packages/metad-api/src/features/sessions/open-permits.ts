@@ -21,9 +21,9 @@ interface PermitParts {
 }
 
 /**
- * The permits (the rights to a response) of all open requests and streams. It terminates a request promptly when its
- * session token expires, the session policy changes, or its address gets another owner. After a change it checks only the
- * clients that the change concerns.
+ * The permits of all open requests and streams. It terminates a request promptly when its session token expires, the
+ * session policy changes, or its address gets another owner. After a change it checks only the clients that the change
+ * concerns.
  *
  * Safety does not depend on this class: each holder checks its permit before it sends anything.
  */

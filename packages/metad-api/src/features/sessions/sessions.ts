@@ -344,7 +344,6 @@ export class Sessions implements PermitIssuer {
   }
 }
 
-/** Whether the request has a session token, valid or not. */
 export function hasToken(request: Sender): boolean {
   return (request.header(TOKEN_HEADER) ?? request.header(EC2_TOKEN_HEADER)) !== undefined;
 }

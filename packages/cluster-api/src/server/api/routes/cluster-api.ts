@@ -77,7 +77,6 @@ export class ClusterApi {
     sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
   }
 
-  /** Adds the metrics of expiries and of the last backup. */
   async sampleExpiriesAndBackup(sample: MetricRegistry): Promise<void> {
     const [{ expiriesOf }, { sampleDueExpiries }, { readBackupRecords, sampleBackupRecords }] =
       await Promise.all([import('./node-status.ts'), import('./expiries.ts'), import('./last-backup.ts')]);

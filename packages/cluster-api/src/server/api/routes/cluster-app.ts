@@ -43,7 +43,6 @@ export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'isProtected'>, N
   readonly now?: () => number | null;
   /** Whether the name in the `Host` header of a request is accepted as a name of this node. */
   readonly isOwnName: (name: string) => boolean;
-  /** Called for each completed request. */
   readonly onRequest: (report: RequestReport) => void;
   /** Called for each refused request, and for each one that changes the cluster or takes a backup. */
   readonly onAudit?: (entry: AuditEntry) => void;
@@ -57,9 +56,8 @@ export interface ClusterApp {
 }
 
 /**
- * Creates the KV and cluster API of the cluster port: a Hono app like that of the manage port, with the same guard (the
- * check that authenticates each request). The credentials are in the state of each node, so clients are identified
- * without a leader.
+ * Creates the KV and cluster API of the cluster port: a Hono app like that of the manage port, with the same guard. The
+ * credentials are in the state of each node, so clients are identified without a leader.
  */
 export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   const credentials = storedCredentials({ state: deps.state, now: () => deps.now?.() ?? Date.now() });
@@ -128,7 +126,6 @@ export interface ClusterParts
   readonly config: Pick<NodeConfig, 'limits'>;
 }
 
-/** Creates the app for a running node. */
 export function clusterAppOf(parts: ClusterParts): ClusterApp {
   const { node, config } = parts;
   return createClusterApp({

@@ -52,10 +52,7 @@ const MAX_INVITATIONS = 1000;
  * why it is refused.
  */
 const KEPT_ENDED = 100;
-/**
- * How long a new invitation waits for the voter list: the voters' addresses and public keys, which the invitation
- * string contains.
- */
+/** How long a new invitation waits for the voter list, which the invitation string contains. */
 const VOTER_LIST_WAIT_MS = 5_000;
 
 const CREATED_BEFORE =

@@ -55,9 +55,7 @@ const REPORTED = z.object({
 });
 
 interface LearnerContext {
-  /** The learner. */
   readonly id: NodeId;
-  /** The status of the voter that queried the learner. */
   readonly voterStatus: NodeStatus;
   readonly membership: Membership;
 }

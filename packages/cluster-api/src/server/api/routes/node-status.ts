@@ -28,7 +28,6 @@ import { readBackupRecords } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-/** The parts of a running node from which its status is read. */
 export interface StatusParts {
   readonly node: Node;
   readonly store: Store;
@@ -40,7 +39,6 @@ export interface StatusParts {
   readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
   /** The settings in effect, after reloads. */
   readonly currentConfig: () => NodeConfig;
-  /** The highest feature level that this node allows. */
   readonly maxFeatureLevel: number;
   readonly disk: Pick<DiskReserve, 'space'>;
   readonly memberDisks: Pick<MemberDisks, 'writableBytes'>;
@@ -108,7 +106,6 @@ export function statusOf(parts: StatusParts): NodeStatus {
   };
 }
 
-/** Returns the URL of the web console, if this node serves it. */
 function consoleUrlOf(config: NodeConfig): string | null {
   const { console: isServed = true, listenManage, tls } = config;
   const address = manageAddressOf(config, listenManage.port);

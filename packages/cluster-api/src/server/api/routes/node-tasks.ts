@@ -32,7 +32,6 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
    */
   readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
   readonly compare: (trusted: NodeId | null) => Promise<Result>;
-  /** Accepts the new addresses of members that have moved. */
   readonly moved: Pick<MovedMembers, 'accept' | 'findUnmoved' | 'isAt'>;
   /** Allows this node to bootstrap a cluster without some members. Returns null, or why that is not possible. */
   readonly allowFounding: (without: readonly NodeId[]) => string | null;

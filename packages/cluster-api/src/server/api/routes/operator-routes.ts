@@ -137,7 +137,6 @@ export function operatorRoutes(run: RunTask): PortApp {
   return app;
 }
 
-/** Routes whose body becomes a call to the leader. */
 function callRoutes(app: PortApp, run: RunTask): void {
   const add = <Body extends z.ZodType>(
     path: string,

@@ -37,7 +37,6 @@ export const MEMBERSHIP = z.object({
 });
 const MEMBERSHIP_CONFIG = z.object({ log_id: LOG_ID.nullable(), membership: MEMBERSHIP });
 
-/** An invited learner. */
 const INVITED = z.object({
   invitation: z.string().describe('The id of the invitation with which the learner joined'),
   admits: z.boolean().describe("Whether new learners can still join with this learner's invitation"),

@@ -233,15 +233,14 @@ export class ChannelReplica implements Replica {
   }
 
   /**
-   * The cluster's time (the median of the voters' clocks), by which tokens, signing keys and credentials expire. Each
-   * read barrier reports it as an offset from the monotonic clock, so setting this machine's clock changes nothing.
-   * Before the first barrier, it is this machine's time.
+   * The cluster's time, by which tokens, signing keys and credentials expire. Each read barrier reports it as an offset
+   * from the monotonic clock, so setting this machine's clock changes nothing. Before the first barrier, it is this
+   * machine's time.
    */
   clusterTime(): number {
     return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
   }
 
-  /** Forwards an identity token to another node for signing. */
   forwardToken(to: number, request: SigningRequest): Promise<TokenOutcome> {
     return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, request }));
   }

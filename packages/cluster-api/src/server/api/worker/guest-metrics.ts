@@ -17,8 +17,8 @@ const MAX_REST_MS = 30_000;
 const MAX_AGE_MS = 5 * 60_000;
 
 /**
- * The metrics of the guests (the VMs that read metadata) in the whole cluster, by state. Counting them queries the
- * request log of every member. A scrape must not wait for the members, so it shows the last count and begins the next.
+ * The metrics of the guests in the whole cluster, by state. Counting them queries the request log of every member. A
+ * scrape must not wait for the members, so it shows the last count and begins the next.
  */
 export class GuestMetrics {
   readonly #count: () => Promise<GuestCounts>;

@@ -46,7 +46,6 @@ export interface HttpThreadOptions {
   readonly onFault: (error: unknown) => void;
 }
 
-/** The parts of a node that the thread needs to serve clients. */
 export interface ServedNode {
   readonly node: Node;
   readonly stateFile: string;

@@ -60,7 +60,6 @@ interface WorkerData extends HttpThreadData {
   readonly channel: MessagePort;
 }
 
-/** The metadata ports and the manage port. */
 interface Ports {
   readonly open: Readonly<Record<'metadata' | 'manage', ServerPort[]>>;
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
@@ -69,7 +68,6 @@ interface Ports {
 /** Serves the node on both ports. It is created when the `serve` message arrives. */
 interface Service {
   readonly metadata: RequestListener;
-  /** The metadata API for each network that has a listener. */
   readonly networks: ReadonlyMap<string, RequestListener>;
   readonly manage: RequestListener;
   readonly accounts: BudgetAccounts;
@@ -386,8 +384,7 @@ function createApps(
 ): MetadApps {
   const metrics = new HttpMetrics();
   const mistakes = new ClientMistakes(logger);
-  // An invited learner (an untrusted read replica) serves its metrics without a token, so they must not reveal network
-  // names.
+  // An invited learner serves its metrics without a token, so they must not reveal network names.
   const guests =
     config.start.type === 'invited' ? null : new GuestMetrics(() => apps.observations.countGuests(), onError);
   const apps: MetadApps = createMetadApps({

@@ -89,10 +89,7 @@ const okWith = (description: string, schema: z.ZodType) => ({
   200: response(description, { 'application/json': z.object({ Ok: schema }) }),
 });
 
-/**
- * `/v1/cluster/invitations`: an invitation is a secret string with which learners join by themselves. The consensus
- * thread does the work, in routes/invitation-tasks.ts.
- */
+/** `/v1/cluster/invitations`. The consensus thread does the work, in routes/invitation-tasks.ts. */
 export function invitationRoutes(
   app: PortApp,
   replica: Pick<Replica, 'readBarrier'> & { runTask(task: InvitationTask): Promise<Result> },

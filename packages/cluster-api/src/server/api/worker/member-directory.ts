@@ -1,6 +1,5 @@
 import type { Replica, ReplicaStatus } from '@metad/metad-api';
 
-/** The peer query for a member's manage address. */
 export const ADDRESS_QUERY = '{"kind":"manageAddress"}';
 
 /** The delay before a member's address is queried again: `known` if it returned an address, otherwise `unknown`. */

@@ -55,7 +55,6 @@ export type ToConsensus =
   | { readonly type: 'metrics'; readonly id: number }
   /** A request of an operator that came through the manage port. */
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask | DebugTask }
-  /** Forwards an identity token to another node for signing. */
   | {
       readonly type: 'forwardToken';
       readonly id: number;

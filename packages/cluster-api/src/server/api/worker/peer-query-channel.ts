@@ -14,10 +14,9 @@ export type PeerQueryMessage =
 export const PEER_QUERY_TIMEOUT_MS = 2000;
 
 /**
- * Carries peer queries between the two threads; each thread has one instance. A peer query asks another member about
- * its request log (its record of guests' recent requests), its gateways or its manage address. That member's HTTP
- * thread has the response. So a query crosses this node's channel, the peer link and the member's channel. Query and
- * answer are text that the consensus threads don't parse.
+ * Carries peer queries between the two threads; each thread has one instance. The queried member's HTTP thread has the
+ * response. So a query crosses this node's channel, the peer link and the member's channel. Query and answer are text
+ * that the consensus threads don't parse.
  */
 export class PeerQueryChannel {
   /** Handles the queries of the other thread. It must not reject. */

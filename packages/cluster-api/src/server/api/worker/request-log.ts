@@ -9,10 +9,7 @@ export function accessLog(logger: Logger): (entry: AccessEntry) => void {
   return (access) => lines.info({ access }, 'access');
 }
 
-/**
- * Handles peer queries: requests from other members about this node's gateways, manage address and request log. The
- * request log is a record of guests' recent requests in memory, and is not the access log.
- */
+/** Handles the peer queries of other members about this node's gateways, manage address and request log. */
 export function answerPeerQueries(
   channel: PeerQueryChannel,
   answer: (question: string) => Promise<string>,

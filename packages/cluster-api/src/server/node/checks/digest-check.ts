@@ -21,7 +21,6 @@ export interface DigestCheckOptions {
   readonly current: () => DigestMark;
   /** Sends digests to every peer. They may be lost. */
   readonly send: (marks: readonly DigestMark[]) => void;
-  /** Called when a peer's digest differs from this node's digest at the same index. */
   readonly onMismatch: (peer: NodeId) => void;
   /** Called once, when this node differs from a quorum. The node must then stop participating in the cluster. */
   readonly onDiverged: (reason: string) => void;
@@ -62,7 +61,6 @@ export class DigestCheck {
     this.#compare(now.index);
   }
 
-  /** Called after each applied batch. */
   applied({ applied: { index }, stateFile }: Pick<AppliedBatch, 'applied' | 'stateFile'>): void {
     // A snapshot has replaced the state, so the earlier digests don't apply any more.
     if (stateFile !== undefined) {

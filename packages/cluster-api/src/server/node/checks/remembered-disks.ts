@@ -31,7 +31,6 @@ type Outgoing = Pick<PeerTransport, 'setPeers' | 'send' | 'sendDigests'>;
 export interface RememberedDisksOptions {
   /** The log as it was found at the start of this process. */
   readonly log: Pick<LogStore, 'hardState' | 'lastLog' | 'peerDisks' | 'savePeerDisks'>;
-  /** The committed membership. */
   readonly membership: () => Membership;
   /** Called when the log can't be written. */
   readonly onFault: (error: unknown) => void;
@@ -70,7 +69,6 @@ export class RememberedDisks {
     });
   }
 
-  /** What this node remembers of a peer's disk. */
   of(node: NodeId): PeerDisk | undefined {
     return this.#disks.get(node);
   }

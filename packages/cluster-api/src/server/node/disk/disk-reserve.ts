@@ -3,7 +3,6 @@ import { type FileSpace, unlessFull } from '@metad/kv-store/internal';
 import { measureFileSystem } from './file-system.ts';
 import { ReserveFile } from './reserve-file.ts';
 
-/** The free space on a node's disk when it was last checked. */
 export interface DiskSpace {
   /** Free on the disk, including the space that the reserve file occupies. */
   readonly freeBytes: number;

@@ -14,7 +14,6 @@ export interface DiskWatchOptions {
   readonly handOver: (to: NodeId) => Promise<unknown>;
   /** Whether this node is the leader, and `TransferPolicy` accepts this voter as its successor. */
   readonly mayTakeOver: (voter: NodeId) => boolean;
-  /** Called when the disk fails. */
   readonly onFault: (error: unknown) => void;
   readonly logger: Logger;
 }
@@ -139,7 +138,6 @@ export class DiskWatch implements DiskAccess {
 export interface MemberDisksOptions {
   readonly self: NodeId;
   readonly membership: () => Membership;
-  /** Whether this node is connected with `node`. */
   readonly isLinked: (node: NodeId) => boolean;
 }
 
@@ -202,7 +200,6 @@ export class MemberDisks {
 
 const NOBODY: readonly NodeId[] = [];
 
-/** How the consensus loop uses the disk and its reserve. */
 export interface DiskAccess {
   /** Whether entries of that size may be written now. */
   admits(bytes: number): boolean;

@@ -29,7 +29,6 @@ export interface FoundingLoopOptions {
   readonly found: (proposal: FoundingProposal) => void;
   /** Reports what this node is waiting for, for the log and `/ready`. Null means that the node is no longer waiting. */
   readonly onWait: (reason: string | null) => void;
-  /** Stops the loop. */
   readonly signal: AbortSignal;
 }
 

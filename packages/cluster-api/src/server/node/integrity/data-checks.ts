@@ -188,7 +188,6 @@ export class DataChecks {
     if (copyOf !== store.unconfirmedCopyOf) store.setUnconfirmedCopyOf(copyOf);
   }
 
-  /** The fields of the node's status. */
   status(): {
     comparison: Comparison | null;
     comparison_overdue: boolean;

@@ -50,9 +50,7 @@ export function openNodeKey(dataDir: string): KeyPair | null {
 const RECONNECT_MS = 15_000;
 
 /**
- * Implements everything that a trusted node does for invited learners. An invited learner is a Raft learner that the
- * voters don't trust. It has neither the cluster token nor a certificate, opens no cluster port, and dials each voter
- * and nobody else. All of this needs feature level 4.
+ * Implements everything that a trusted node does for invited learners.
  *
  * The parts are `LearnerLinks` (connections), `LearnerRights` (what a learner may send), `Admissions` (joins and
  * removals), `Absences` and `VoterListKeeper`. The learner's own side is `LearnerMembership`.
@@ -120,7 +118,6 @@ export class InvitedLearners {
     return (this.awayMs(member) ?? 0) > RECONNECT_MS;
   }
 
-  /** Describes each invited learner, for the status of this node. */
   describe(): Record<string, InvitedLearner> {
     const { node, state } = this.#options;
     const { membership } = node.status().membership;

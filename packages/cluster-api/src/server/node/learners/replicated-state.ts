@@ -16,7 +16,6 @@ export interface ReplicatedState {
   execute(call: Call): Promise<CallOutcome>;
 }
 
-/** Sends the operations to the leader as one write. */
 export function write(
   state: ReplicatedState,
   operations: readonly ContentCommand[],

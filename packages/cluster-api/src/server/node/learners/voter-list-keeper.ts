@@ -12,7 +12,6 @@ export interface VoterListKeeperOptions {
   readonly state: ReplicatedState;
   readonly voterLists: Pick<VoterLists, 'last'>;
   readonly key: KeyPair | null;
-  /** The public key of a member that has a link with this node. */
   readonly keyOf: (member: NodeId) => string | undefined;
   readonly clusterId: () => string | null;
 }
@@ -20,9 +19,6 @@ export interface VoterListKeeperOptions {
 /**
  * Writes a new voter list when the voters, their addresses or their keys differ from the last list. It begins with the
  * cluster's first invitation.
- *
- * Invited learners recognize voters by the addresses and public keys in that list. Each list is signed by a voter of
- * the list before it, so a learner can follow the chain even after all voters are replaced.
  */
 export class VoterListKeeper {
   readonly #options: VoterListKeeperOptions;

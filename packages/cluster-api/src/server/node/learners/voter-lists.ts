@@ -9,11 +9,7 @@ const VOTER_LIST_SETTING = 'roster/';
  */
 const KEPT_VOTER_LISTS = 200;
 
-/**
- * Reads the signed voter lists from the state of this node. A list has the voters' addresses and public keys, by which
- * invited learners recognize them. Each list is signed by a voter of the list before it, so the lists form a chain.
- * `VoterListKeeper` writes them.
- */
+/** Reads the signed voter lists (see voter-list.ts) from the state of this node. `VoterListKeeper` writes them. */
 export class VoterLists {
   readonly #state: Pick<StateReader, 'read'>;
   readonly #version: () => Version;

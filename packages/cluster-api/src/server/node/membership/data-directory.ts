@@ -82,7 +82,6 @@ export function writeQuarantine(dataDir: string, message: string): void {
   writeDurably(join(dataDir, QUARANTINE_FILE), `${message}\n`);
 }
 
-/** Throws a {@link QuarantineError} when the data directory is quarantined. */
 export function refuseQuarantined(dataDir: string): void {
   const file = join(dataDir, QUARANTINE_FILE);
   if (!existsSync(file)) return;

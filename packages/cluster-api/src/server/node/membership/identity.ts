@@ -172,7 +172,6 @@ export function waitsToBeAdded({ type }: Start): boolean {
   return type === 'standby' || type === 'join' || type === 'invited';
 }
 
-/** Throws an {@link IdentityError} if the data directory belongs to another node. */
 export function refuseOtherNode({ node }: NodeIdentity, { dataDir, id }: NodeConfig): void {
   if (node === id) return;
   throw new IdentityError(
@@ -198,7 +197,6 @@ export function foundingMembers(
   return new Map([...proposal.membership.nodes].map(([node, { addr }]) => [node, addr]));
 }
 
-/** Returns the line for the log when a node starts. */
 export function describeStart({ node, cluster }: NodeIdentity, isFounding: boolean): string {
   if (cluster !== null) return `node ${node} continues in its cluster`;
   return isFounding

@@ -32,7 +32,6 @@ export interface JoinLoopOptions {
   readonly security: Pick<LinkSecurity, 'waysToConnect'>;
   /** Whether a member has connected to this node: then it belongs to the cluster. */
   readonly isMember: () => boolean;
-  /** Stops the loop. */
   readonly signal: AbortSignal;
   readonly logger: Logger;
 }

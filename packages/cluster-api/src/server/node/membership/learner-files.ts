@@ -10,9 +10,9 @@ import { VOTER_LIST, type VoterList } from '../../invitations/voter-list.ts';
 import type { TrustedVoters } from '../../peers/invited/verify-voter.ts';
 import { IdentityError } from './identity.ts';
 
-// The files of an invited learner: its key, and the voter list that it trusts, with the voters' addresses and public
-// keys. The learner's node id is derived from its key. The key is saved before the learner dials, so the learner knows
-// its id from the start, and a repeated join finds its own membership record.
+// The files of an invited learner: its key, and the voter list that it trusts. The learner's node id is derived from
+// its key. The key is saved before the learner dials, so the learner knows its id from the start, and a repeated join
+// finds its own membership record.
 
 const VOTER_LIST_FILE = 'voters.json';
 

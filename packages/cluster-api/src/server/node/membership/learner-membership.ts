@@ -81,8 +81,7 @@ export class LearnerMembership {
   }
 
   /**
-   * Follows the voter list (the voters' addresses and public keys) in the state, and saves what has changed. Call it a
-   * few times a second. Throws a StoreError.
+   * Follows the voter list in the state, and saves what has changed. Call it a few times a second. Throws a StoreError.
    */
   tick(): void {
     // The signer needs no check, because the state has come from a voter. But a list that the disk has damaged must not

@@ -104,7 +104,6 @@ export class Signer implements TokenSigner {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  /** Runs one of the periodic key checks. */
   async checkKeys(): Promise<void> {
     this.#loading ??= this.#keys.load();
     await this.#loading;

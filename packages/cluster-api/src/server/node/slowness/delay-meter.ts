@@ -63,7 +63,6 @@ export class DelayMeter {
     return Math.max(0, this.#runtime.now() - sentAt - pausedMs);
   }
 
-  /** Takes a sample, and updates `delays`. */
   sample(network: number): void {
     const [oldest] = this.#syncs;
     const runningMs = oldest === undefined ? 0 : this.#runningTime() - oldest.startedAt;

@@ -56,7 +56,6 @@ export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
   progressMs: 1_000,
 };
 
-/** The message for a snapshot that does not fit on the disk. */
 export function describeLackOfSpace(neededBytes: number, freeBytes: number): string {
   return `the snapshot needs ${neededBytes} bytes, and the disk has ${freeBytes} bytes free besides its reserve: free up disk space`;
 }

@@ -68,7 +68,6 @@ export class LogCompaction {
     this.#stopped = true;
   }
 
-  /** Called with each tick. */
   tick(): void {
     if (this.#stopped) return;
     const { store, isTight, syncMs } = this.#options;

@@ -123,7 +123,6 @@ export class Snapshots {
     await Promise.all([this.#receiving.stop(), this.rewrites.stop()]);
   }
 
-  /** Sends a snapshot to a peer, as the core or a repair demands. */
   send(message: InstallSnapshot, repair?: RepairOrder): void {
     this.#sender.send(message, repair);
   }

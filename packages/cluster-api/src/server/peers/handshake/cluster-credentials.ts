@@ -10,7 +10,6 @@ import type { LinkProof } from './link-proof.ts';
 
 type CredentialSettings = Pick<NodeConfig, 'clusterTokens' | 'tls'>;
 
-/** How links between nodes are encrypted. */
 export interface LinkSecurity {
   /**
    * Returns the TLS settings to try for the cluster port of a node, in order of preference. `node` is null when any
@@ -56,7 +55,6 @@ export class ClusterCredentials implements LinkSecurity {
     return this.#tls;
   }
 
-  /** The TLS settings for the server of the cluster port. */
   get server(): ServerTls {
     const { ports, ca } = this.#tls;
     return { ...ports.cluster, ca, sharedKeys: this.token.sharedKeys };

@@ -13,7 +13,6 @@ const VIEW = z.object({
   proposal: z.string().nullable(),
 });
 
-/** Encodes the view as the value of a header. */
 export function encodeFoundingView({ members, proposal, ...rest }: FoundingView): string {
   const encoded: z.input<typeof VIEW> = {
     ...rest,

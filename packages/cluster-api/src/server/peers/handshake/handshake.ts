@@ -31,7 +31,6 @@ import { addAdvice, moveAdvice, replaceAdvice } from './repair-advice.ts';
 /** The purpose of a dial: a link to a certain member, or only the identity of the node that responds. */
 export type DialPurpose = ({ readonly type: 'link' } & ExpectedPeer) | { readonly type: 'identify' };
 
-/** The member that a dialling node expects at an address. */
 export interface ExpectedPeer {
   readonly node: NodeId;
   readonly record: NodeRecord;
@@ -177,7 +176,6 @@ export function readRefusal(headers: IncomingHttpHeaders): Omit<RefusedPeer, 'ty
   return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
 }
 
-/** Encodes the status line and headers of an HTTP response. */
 export function answerHead(status: string, headers: Record<string, string>): string {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   return `HTTP/1.1 ${status}\r\n${lines.join('')}\r\n`;
@@ -224,7 +222,6 @@ function checkExpectedIdentity(headers: IncomingHttpHeaders, self: PeerIdentity)
   return `${wrongInstance(self.node)}${self.cluster === null ? '; if the cluster was restored from a backup, skip the removal and only add the node' : ''}`;
 }
 
-/** Returns a reason if the peer has this node's own id, or null. */
 function checkSameId(peer: PeerIdentity, self: PeerIdentity): string | null {
   if (peer.node !== self.node) return null;
   return peer.run === self.run

@@ -8,7 +8,6 @@ export interface LinkProof {
   /** The cluster token that both ends have proved. */
   readonly token: string | null;
   readonly isEncrypted: boolean;
-  /** The certificate that the peer has presented. */
   readonly presented: PresentedCertificate | null;
   /** The certificate of this node, a PEM text. Null if the link uses none. */
   readonly ownCertificate: string | null;

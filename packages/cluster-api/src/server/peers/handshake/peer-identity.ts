@@ -39,7 +39,6 @@ export interface PeerIdentity {
   readonly remembers?: PeerDisk;
 }
 
-/** The feature levels that a node supports. */
 export interface SupportedLevels {
   /** The highest level that its release knows. */
   readonly known: number;

@@ -102,7 +102,6 @@ export async function acceptEncrypted(
   return { socket, protocol };
 }
 
-/** Answers an Upgrade request with an error status, and closes the connection. */
 export function decline(plain: Duplex, status: string): void {
   plain.end(answerHead(status, { Connection: 'close', 'Content-Length': '0' }), () => plain.destroy());
 }

@@ -6,9 +6,9 @@ import { bindingOf } from '../../tls/connect.ts';
 import type { LinkProof } from '../handshake/link-proof.ts';
 import type { EncryptedConnection } from './encrypted-upgrade.ts';
 
-// The handshake between an invited learner and a voter. An invited learner is a Raft learner that the voters don't
-// trust: it has neither the cluster token nor a certificate. So both ends prove Ed25519 keys instead, in four lines of
-// JSON. They follow the TLS handshake (encrypted-upgrade.ts), and precede the first frame.
+// The handshake between an invited learner and a voter. The learner has neither the cluster token nor a certificate, so
+// both ends prove Ed25519 keys instead, in four lines of JSON. They follow the TLS handshake (encrypted-upgrade.ts),
+// and precede the first frame.
 //
 // 1. The learner sends its cluster id, and the serial of its voter list.
 // 2. The voter sends the later voter lists, and signs the channel binding, a secret of this TLS connection.
@@ -16,8 +16,7 @@ import type { EncryptedConnection } from './encrypted-upgrade.ts';
 // 4. The voter admits or refuses the learner.
 //
 // No secret is sent. verify-voter.ts is the learner's side, and learner-links.ts the voter's. The field names and the
-// roles are part of the peer protocol, so they must not change: `rosters` are voter lists: the signed lists of the
-// addresses and public keys of the voters (voter-list.ts).
+// roles are part of the peer protocol, so they must not change: `rosters` are voter lists (voter-list.ts).
 
 const PROOF = z.object({ key: KEY, signature: SIGNATURE });
 const LEVEL = z.int().min(1).max(LAST_FEATURE_LEVEL);
@@ -75,7 +74,6 @@ export const INVITED_LINK_PROOF: LinkProof = {
 
 const NEWLINE = 0x0a;
 
-/** Sends and receives the lines of the handshake on one connection. */
 export class LearnerHandshake {
   readonly #connection: EncryptedConnection;
   readonly #binding: string;

@@ -34,7 +34,6 @@ export interface LearnerLinksOptions {
   readonly voterLists: () => readonly SignedVoterList[];
   /** Decides whether a learner that has proved its keys is admitted, and may add it to the cluster. Never rejects. */
   readonly admit: (proof: LearnerProof) => Promise<VoterDecision>;
-  /** Whether the learner with this id and key is a member. */
   readonly isMember: (node: NodeId, key: string) => boolean;
   /** Whether this node is the leader. */
   readonly leads: () => boolean;
@@ -103,7 +102,6 @@ export class LearnerLinks implements LearnerAcceptor {
     for (const link of this.#links.values()) link.sendDigests(marks);
   }
 
-  /** Closes the links of learners that are no longer members. */
   review(): void {
     for (const [node, link] of this.#links)
       if (!this.#options.isMember(node, link.peer.instance)) link.end('the node is no longer a member');

@@ -13,8 +13,7 @@ import {
   type VoterDecision,
 } from './learner-handshake.ts';
 
-// The learner's side of the handshake in learner-handshake.ts. An invited learner trusts only the keys in its voter
-// list: the signed addresses and public keys of the voters.
+// The learner's side of the handshake in learner-handshake.ts. The learner trusts only the keys in its voter list.
 
 /** Enough for all voter lists that a voter keeps. */
 const MAX_LINE_BYTES = 1024 * 1024;
@@ -32,7 +31,6 @@ export interface VerifiedVoter {
   handOver(): Buffer;
 }
 
-/** The voter list that the learner trusts at present. */
 export interface TrustedVoters {
   readonly voterList: VoterList;
   /** Moves on to a later voter list. Ignores a list whose serial is not higher than the present one. */

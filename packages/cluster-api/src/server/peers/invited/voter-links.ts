@@ -33,8 +33,8 @@ const ignore = (): void => undefined;
 const LIMITS = DEFAULT_PEER_LIMITS;
 
 /**
- * The transport of an invited learner. It dials each voter in its voter list (the signed addresses and public keys of
- * the voters), and no other member. It accepts no connection, because an invited learner has no cluster port.
+ * The transport of an invited learner. It dials each voter in its voter list, and no other member. It accepts no
+ * connection, because an invited learner has no cluster port.
  */
 export class VoterLinks extends LinkRouting implements TcpTransport {
   readonly #options: VoterLinksOptions;
@@ -98,10 +98,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       if (!hasKey(trust.voterList, link.peer.instance)) link.destroy('the node is no longer a voter');
   }
 
-  /**
-   * Always null. Only peer queries (questions about another member's request log) need this value, and an invited
-   * learner sends none.
-   */
+  /** Always null. Only peer queries need this value, and an invited learner sends none. */
   awayMs(): null {
     return null;
   }

@@ -24,14 +24,10 @@ import { SNAPSHOT_FRAME, type SnapshotFrame } from './snapshot-frame.ts';
 import { SPEED_REPORT, type SpeedReport } from './speed-report.ts';
 import { SIGNING_REQUEST, TOKEN_OUTCOME, type TokenOutcome } from './token-call.ts';
 
-// The frames of a link (an open connection between two nodes), and their encoding. A frame is a 32-bit length, followed
-// by a msgpack array whose first element is the number of the frame type. Before you change any encoding, see
-// protocol.ts.
+// The frames of a link, and their encoding. A frame is a 32-bit length, followed by a msgpack array whose first element
+// is the number of the frame type. Before you change any encoding, see protocol.ts.
 
-/**
- * The digest (a hash) of all entries up to `index`, on one node. Nodes compare them to find diverged data. See
- * `StateMachine.digest` of kv-store.
- */
+/** The digest of all entries up to `index`, on one node. See `StateMachine.digest` of kv-store. */
 export interface DigestMark {
   readonly index: LogIndex;
   readonly digest: string;
@@ -39,7 +35,6 @@ export interface DigestMark {
   readonly version?: number;
 }
 
-/** The frames of a peer connection, in both directions. */
 export type PeerFrame =
   | { readonly type: 'messages'; readonly messages: readonly Message[] }
   /**

@@ -4,7 +4,6 @@ import { mapped, TEXT } from './codec.ts';
 // The encoding of a peer query's outcome. The HTTP thread responds, so the query and the response are text that the
 // consensus threads pass on without parsing.
 
-/** Returns the outcome of a peer query that got no response. */
 export function unresponsive(reason: string): PeerQueryOutcome {
   return { type: 'silent', reason };
 }

@@ -3,8 +3,7 @@ import type { Checked, SigningRequest } from '@metad/metad-api/internal';
 import { mapped, oneOf, record, TEXT } from './codec.ts';
 
 // A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of the
-// address lease (which is new each time that the address is assigned), and the audience, but never the JWT claims: the
-// voter reads those from its own state.
+// address lease, and the audience, but never the JWT claims: the voter reads those from its own state.
 
 /** A JWT, or the voter's reason to refuse. After `unavailable`, another voter may be asked. */
 export type TokenOutcome = Checked<string>;

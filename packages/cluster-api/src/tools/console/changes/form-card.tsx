@@ -17,7 +17,6 @@ export function FormCard({
   readonly title: string;
   /** Whether the user must confirm before the form is discarded. */
   readonly isChanged: boolean;
-  /** Whether the form can be reviewed. */
   readonly isComplete?: boolean;
   readonly children: ComponentChildren;
   readonly review: Omit<ReviewProps, 'onClose'>;

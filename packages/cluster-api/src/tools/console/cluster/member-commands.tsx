@@ -2,11 +2,9 @@ import { useState } from 'preact/hooks';
 import { isInvited, type Member } from '../../shared/cluster-view.ts';
 import { Command, Select } from '../parts/controls.tsx';
 
-/** One kind of membership change. */
 interface MemberChange {
   /** Whether the change can apply to this member. Absent if the change adds a new node. */
   readonly fits?: (member: Member) => boolean;
-  /** The arguments of metadctl for the member with this id. */
   readonly argumentsOf: (id: string) => string;
 }
 

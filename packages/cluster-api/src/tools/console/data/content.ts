@@ -24,7 +24,6 @@ export const MAX_CHARACTERS = 2 * 1024 * 1024;
 /** A text area with many more lines blocks the page. */
 const MAX_LINES = 20_000;
 
-/** The values at and below a path. */
 export interface Content {
   readonly path: string;
   readonly values: Values;

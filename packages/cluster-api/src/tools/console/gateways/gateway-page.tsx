@@ -11,7 +11,6 @@ import { GATEWAYS_POLL, GatewayBadges } from './gateways-page.tsx';
 
 const MAX_NETWORKS = 500;
 
-/** The page of one gateway, like `metadctl gateway show`. */
 export function GatewayPage({ name }: { readonly name: string }) {
   const { client } = useSession();
   const read = useRead(name, (options) => client.gateways.show(name, options), GATEWAYS_POLL);

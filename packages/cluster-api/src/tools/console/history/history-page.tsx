@@ -98,7 +98,6 @@ function Filters({ filter }: { readonly filter: HistoryFilter }) {
   );
 }
 
-/** The page of one version, with all its differences and its rollout. */
 export function VersionPage({ version }: { readonly version: number }) {
   const { client, scopes } = useSession();
   const [isUndoing, setUndoing] = useState(false);

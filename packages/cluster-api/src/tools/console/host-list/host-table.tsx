@@ -163,7 +163,6 @@ function Reported({ of: { reported, mayReport } }: { readonly of: HostActivity }
   return <span class="muted">{mayReport ? 'not yet' : 'reports are off'}</span>;
 }
 
-/** The first keys of a mapping, on one line. */
 export function Keys({ of }: { readonly of: Grant & Pick<RosterHost, 'profiles'> }) {
   const { mapping } = withProfileKey(grantOf(of), of.profiles);
   return <bdi>{shortened(listFirst([...mapping.keys()].map((key) => key.slice(1))))}</bdi>;

@@ -111,7 +111,6 @@ function Refusals({ address }: Pick<ExplainQuery, 'address'>) {
   );
 }
 
-/** The response that the address would get for the path. */
 function Response({ address, path }: ExplainQuery) {
   const { client } = useSession();
   const read = useRead(`${address} ${path}`, (options) => client.preview({ ip: address, path }, options));

@@ -126,7 +126,6 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   );
 }
 
-/** The last versions that changed a host or a profile. */
 export function HistoryCard({ kind, name }: { readonly kind: 'host' | 'profile'; readonly name: string }) {
   const filter = { kind, name, author: '' };
   return (

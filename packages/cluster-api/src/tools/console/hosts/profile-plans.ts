@@ -14,7 +14,6 @@ export interface ProfileDraft {
   readonly shownTenant?: string | undefined;
 }
 
-/** The field of both host forms for the list of profiles. */
 export const PROFILES_FIELD = {
   label: 'Profiles',
   placeholder: 'base web',

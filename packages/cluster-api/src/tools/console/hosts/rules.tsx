@@ -73,7 +73,6 @@ export function OrphanedRulesDraft({ host }: { readonly host: string }) {
 const isSame = (one: Grant['rules'], other: Grant['rules']): boolean =>
   JSON.stringify(one) === JSON.stringify(other);
 
-/** The card with a host's present rules. */
 export function Rules({ host, grant: { rules }, draft, setDraft }: RulesEditing) {
   const { scopes } = useSession();
   const edit = mayChangeHost(scopes, host) && (

@@ -40,7 +40,6 @@ const PARSERS = {
   text: (text: string) => text.trim(),
 };
 
-/** Returns only the settings that the user has changed. */
 function changesIn(draft: NetworkDraft): NetworkSettings {
   const changed = NETWORK_SETTINGS.filter(([name]) => draft[name] !== draft.base[name]);
   return Object.fromEntries(changed.map(([name, { type }]) => [name, PARSERS[type](draft[name])]));

@@ -64,7 +64,6 @@ export function Badge({
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
-/** The head of a column by which a table can be sorted. */
 export interface SortingHead {
   readonly text: string;
   readonly link: string;

@@ -67,7 +67,6 @@ export function DataLink({ path, text = path }: { readonly path: string; readonl
   return <Text of={text} link={mayRead ? LINKS.data(path) : undefined} />;
 }
 
-/** Links to profiles, in their order. */
 export function ProfileLinks({ of }: { readonly of: readonly string[] }) {
   return of.map((name, i) => (
     <span key={name} class="profile">

@@ -11,7 +11,6 @@ import { useSession } from '../state/session.ts';
 const NAME_RULE =
   'A name has up to 63 letters, digits, dots, hyphens and underscores, and starts with a letter or digit.';
 
-/** The form that adds a profile, or changes the settings of `present`. */
 export function ProfileEditor({
   draft,
   present,

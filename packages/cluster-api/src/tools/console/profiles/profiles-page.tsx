@@ -10,7 +10,6 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { ProfileEditor } from './edit-profile.tsx';
 
-/** The page Profiles: the boot files and data that many hosts share. */
 export function ProfilesPage() {
   const { client, scopes } = useSession();
   const [draft, setDraft] = useDraft<ProfileDraft>('new profile');

@@ -56,7 +56,6 @@ export function warningsIn(result: Warned | null | undefined): string[] {
   return warningTexts(result ?? {}, REMEDIES);
 }
 
-/** Returns the label of a difference, with the console's name for a record's field. */
 export function labelOf({ place, member }: Difference): string {
   return member === undefined ? place : `${FIELD_LABELS.get(member.name) ?? member.name} of ${member.record}`;
 }

@@ -48,7 +48,6 @@ function read<T>(file: string, parse: (pem: Buffer) => T): T {
 }
 
 export interface WriteOptions {
-  /** Whether files that exist may be replaced. */
   readonly replaces: boolean;
   /** For the error when a file exists and must not be replaced. */
   readonly advice: string;

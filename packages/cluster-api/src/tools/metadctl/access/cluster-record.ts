@@ -8,7 +8,6 @@ import { isHostName } from '../../../common/values/address.ts';
 import { printable, shellWord } from '../../shared/text.ts';
 import { CommandError, conflict, failingAs } from '../framework/command-error.ts';
 
-/** An IP address or a host name, without a port. */
 export const ADDRESS = z.union([z.ipv6(), z.string().refine(isHostName)]);
 
 const NODE = z.object({
@@ -24,7 +23,6 @@ const LEARNER = z.object({
   address: ADDRESS,
   reports: z.boolean(),
   tokens: z.boolean(),
-  /** The id of its invitation. */
   invitation: z.string().optional(),
   /** Its id, once it has joined. */
   id: z.int().positive().optional(),
@@ -64,7 +62,6 @@ const RECORD = z.object({
       /** Missing once the restore has finished. */
       unfinished: z
         .object({
-          /** The members of the old cluster. */
           old_nodes: z.array(NODE),
           /** This and the following are missing if release 0.7.0 has begun the restore. */
           backup: z

@@ -112,7 +112,6 @@ function listOf(hidden: readonly string[]): string {
   return `${hidden.length} hidden ${hidden.length === 1 ? 'value' : 'values'}: ${names.join(', ')}`;
 }
 
-/** Returns the paths of the hidden values at and below the path. */
 async function findHidden(
   { path, present }: ErasePreview,
   { client, signal }: ManageSession,

@@ -178,7 +178,6 @@ export async function readValidInvitations({ client, signal }: ManageSession): P
   return found.filter(({ state }) => state === 'valid').map(({ id }) => id);
 }
 
-/** Throws a CommandError with `message` if the node is an invited learner. */
 export function refuseInvited({ invited }: ClusterStatus, id: number, message: string): void {
   if (invited?.[id] !== undefined) throw new CommandError(message);
 }

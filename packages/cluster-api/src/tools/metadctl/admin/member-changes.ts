@@ -159,7 +159,6 @@ export class MemberChanges {
     await this.#printTolerance(old);
   }
 
-  /** Warns if a replacement changes the number of voters. */
   #warnOfVoterCount(old: Member, { id, votes }: NewMember, isAlreadyVoter: boolean): void {
     if (old.isVoter && (!votes || isAlreadyVoter))
       this.#session.warn(
@@ -181,10 +180,7 @@ export class MemberChanges {
     return member;
   }
 
-  /**
-   * Deletes the rejoin record of an invited learner, and returns whether there was one. With this record, a learner
-   * that has left, or was removed for absence, can rejoin the cluster.
-   */
+  /** Deletes the rejoin record of an invited learner, and returns whether there was one. */
   async #deleteRejoinRecord({ asked: basedOn }: ClusterView, id: number): Promise<boolean> {
     const { client, signal } = this.#session;
     return await client.cluster.removeLearner(id, { signal, basedOn }).then(() => true, onStatus(404, false));
@@ -311,7 +307,6 @@ export class MemberChanges {
     });
   }
 
-  /** Reads the cluster until `findObstacle` returns null. */
   #until(findObstacle: (view: ClusterView) => string | null): Promise<ClusterView> {
     const session = this.#session;
     return waitUntil(() => readStartingCluster(session), findObstacle, { signal: session.signal });

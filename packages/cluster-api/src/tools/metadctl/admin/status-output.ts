@@ -47,7 +47,6 @@ const HEADINGS = [
   '',
 ];
 
-/** Formats the output of `metadctl status`. */
 export function formatStatus(view: ClusterView, layout: StatusOptions): string {
   const { asked, leader, members, invited, voters, isChanging, faultTolerance } = view;
   // A node has finished an erase once its `cleared_version` has reached the version of that erase.

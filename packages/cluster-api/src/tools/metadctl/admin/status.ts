@@ -69,7 +69,6 @@ interface WaitReason {
   readonly remedyAfterMs?: number;
 }
 
-/** Returns what `--wait` waits for, or null. */
 function findWaitReason(view: EndpointsView, ignoresAbsent: boolean): WaitReason | null {
   const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by

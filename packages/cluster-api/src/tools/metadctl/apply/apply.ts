@@ -31,7 +31,6 @@ export interface ApplyFlags extends WriteFlags {
   readonly literal?: true;
 }
 
-/** The flags that say how to read the input. */
 export interface InputFlags extends TableFlags {
   readonly format?: 'json' | 'yaml' | 'csv';
 }

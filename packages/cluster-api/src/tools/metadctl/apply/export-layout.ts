@@ -17,7 +17,6 @@ import { settingsOfHost } from '../desired-state/setting-schemas.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
 import type { ActualState } from './actual-state.ts';
 
-/** The content of each file, by its path in the folder. */
 export type FolderContent = Map<string, string | Uint8Array>;
 
 type Entry<Value = unknown> = readonly [name: string, value: Value];

@@ -468,7 +468,6 @@ function changedSettings(
   };
 }
 
-/** Converts a write that was planned as a separate batch into a step. */
 export function stepOf(phase: Step['phase'], { differences, batch }: PlannedWrite): Step {
   return { phase, differences, conditions: batch.if ?? [], operations: batch.do };
 }

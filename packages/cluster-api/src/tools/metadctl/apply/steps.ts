@@ -55,7 +55,6 @@ export function fitsOneWrite(steps: readonly Step[]): boolean {
   return steps.length <= MAX_ITEMS && pack(steps, SINGLE_WRITE_LIMITS).length <= 1;
 }
 
-/** Orders the steps, and divides them into writes. */
 export function partsOf(steps: readonly Step[]): Step[][] {
   const ordered = steps.toSorted((a, b) => a.phase - b.phase);
   return pack(ordered, fitsOneWrite(steps) ? SINGLE_WRITE_LIMITS : PART_LIMITS);

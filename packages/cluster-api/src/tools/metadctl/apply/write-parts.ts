@@ -69,7 +69,6 @@ async function outcomeOf(writing: Promise<WriteResult>): Promise<Outcome> {
   return outcome;
 }
 
-/** Whether each change of `plan` is also a change of `approved`. */
 function hasOnlyApprovedChanges(plan: Plan, approved: Plan): boolean {
   const approvedByLabel = Map.groupBy(
     approved.parts.flatMap((part) => part.differences),

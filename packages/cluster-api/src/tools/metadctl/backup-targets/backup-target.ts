@@ -32,7 +32,6 @@ export interface BackupTarget {
    * same files, and holds no secret. `recorded` are the names that the cluster has.
    */
   placeName(recorded: readonly string[]): Promise<string>;
-  /** Lists the files whose names start with `namePrefix`. */
   list(namePrefix: string): Promise<TargetFile[]>;
   /**
    * Stores a file, and resolves to its size. The file appears completely and durably, or not at all. So several

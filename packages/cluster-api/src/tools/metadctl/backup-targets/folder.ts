@@ -36,7 +36,6 @@ export class Folder implements BackupTarget {
     this.location = join(resolve(path), '/');
   }
 
-  /** Creates the folder, unless it exists. */
   create(): void {
     createDirectory(resolve(this.location), 'the folder');
   }

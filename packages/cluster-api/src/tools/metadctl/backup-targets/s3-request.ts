@@ -130,7 +130,6 @@ function isTransientStatus(status: number): boolean {
   return [408, 429, 500, 502, 503, 504].includes(status);
 }
 
-/** The status with which a proxy has refused a tunnel. */
 function tunnelStatusOf(error: unknown): number | undefined {
   const { code, statusCode } = Object(error);
   return code === 'ERR_PROXY_TUNNEL' ? statusCode : undefined;
@@ -140,7 +139,6 @@ function hasUnknownAuthority(error: unknown): boolean {
   return /^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(String(Object(error).code));
 }
 
-/** Describes why a connection has failed. */
 export function describeConnectionError(error: unknown): string {
   if (hasUnknownAuthority(error))
     return 'its certificate is from an unknown authority; set AWS_CA_BUNDLE to the file with the CA certificate';

@@ -18,7 +18,6 @@ import { type BackupSource, type TakeOptions, takeBackup } from './take-backup.t
 export interface BackUpOptions extends TakeOptions {
   /** A file or a pipe. `-` is standard output. */
   readonly file: string;
-  /** Whether to replace an existing file. */
   readonly replaces: boolean;
   /** If set, the backup is compressed and encrypted. */
   readonly encrypt?: Encrypt | undefined;

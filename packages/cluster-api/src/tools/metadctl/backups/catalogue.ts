@@ -161,7 +161,6 @@ export interface Retention {
    * retention.
    */
   readonly everyMs: number | undefined;
-  /** The backup that was just stored. */
   readonly stored: Pick<StoredBackup, 'name' | 'time'>;
   readonly now: number;
 }

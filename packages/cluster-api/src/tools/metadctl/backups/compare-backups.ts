@@ -9,7 +9,6 @@ import { plural, printable } from '../../shared/text.ts';
 /** Maximum number of differences that are listed for two files. */
 const MAX_LISTED = 100;
 
-/** A backup or a state file. */
 export interface ComparedFile {
   readonly file: string;
   /** What the operator calls it. */

@@ -24,7 +24,6 @@ import { lacksConfirmation } from './confirmation.ts';
 // `restore` and `verify`, a target stands for its newest backup. The result is a `BackupInput`, which says how to read
 // one backup.
 
-/** The flags of the commands that read backups. */
 export interface BackupSourceFlags {
   /** `--identity`: the files with the private keys that decrypt backups, in the format of the encryption tool `age`. */
   readonly identity?: readonly string[];
@@ -44,7 +43,6 @@ export interface FoundBackup extends BackupInput {
 /** A URL that ends like this refers to one S3 object. Any other URL refers to a prefix. */
 export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
 
-/** Returns the backup target at a URL or a path. */
 export function targetAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): BackupTarget {
   return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
 }
@@ -112,7 +110,6 @@ export async function backupFinder(
   };
 }
 
-/** Returns the backups of the clusters whose ids start with `idPrefix`. */
 export function ofCluster(backups: readonly StoredBackup[], idPrefix = ''): StoredBackup[] {
   return backups.filter(({ cluster }) => cluster.startsWith(idPrefix.toLowerCase()));
 }

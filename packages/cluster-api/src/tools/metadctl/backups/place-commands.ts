@@ -6,7 +6,6 @@ import { formatSpan, printable } from '../../shared/text.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
-/** The commands on the cluster's records of the folders and buckets that get its backups. */
 export function backupPlaceCommand(): Command {
   return new Command('backup-place')
     .description(

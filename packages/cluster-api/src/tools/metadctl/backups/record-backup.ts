@@ -22,9 +22,8 @@ export interface RecordOptions extends Pick<ManageSession, 'signal' | 'print' | 
 export interface BackupStatus {
   readonly cluster: string | null;
   /**
-   * Returns the cluster's time (the median of the voters' clocks), by which backups are dated and pruned. If each
-   * machine used its own clock, the backups of a machine that is ahead would be considered the newest, and displace
-   * those of all others.
+   * Returns the cluster's time, by which backups are dated and pruned. If each machine used its own clock, the backups
+   * of a machine that is ahead would be considered the newest, and displace those of all others.
    */
   readonly now?: (() => number) | undefined;
   readonly last: LastBackup | null;

@@ -90,7 +90,6 @@ function folderOf(target: string): string {
   throw usageError(`expected an absolute path of letters, digits and ._+@:-, not ${JSON.stringify(target)}`);
 }
 
-/** Whether a private key in these files opens a backup for `recipients`. */
 async function opens(files: readonly string[], recipients = ''): Promise<boolean> {
   return (await recipientsOf(files)).some((one) => recipients.split(/[\s,]+/).includes(one));
 }

@@ -81,7 +81,6 @@ function findKeys({ dir, context }: ClusterFlags): KeyDirectory {
   );
 }
 
-/** A cluster whose keys the operator has, with its machines. */
 export class KnownCluster {
   readonly keys: KeyDirectory;
   readonly options: ProgramOptions;
@@ -204,7 +203,6 @@ export class KnownCluster {
     );
   }
 
-  /** Waits until `findObstacle` returns null. */
   async waitFor(
     findObstacle: (view: ClusterView) => string | null,
     patienceMs = PATIENCE_MS,

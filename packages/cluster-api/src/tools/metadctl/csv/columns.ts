@@ -164,7 +164,6 @@ export function chooseColumns(table: Table, flags: ColumnFlags, file: string): C
 
 class ColumnChooser {
   readonly #headings: readonly string[];
-  /** The columns that have a heading. */
   readonly #all: readonly number[];
   readonly #rows: readonly Row[];
   readonly #flags: ColumnFlags;

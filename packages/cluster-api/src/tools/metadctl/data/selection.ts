@@ -20,7 +20,6 @@ export interface Content {
 export interface Selection {
   /** Everything that was searched. */
   readonly content: Content;
-  /** By matching path: the values at and below it. */
   readonly matches: ReadonlyMap<string, Values>;
   readonly hasWildcard: boolean;
 }

@@ -73,7 +73,6 @@ export function parseRange(text: string): string {
   throw new InvalidArgumentError(`${printable(range.problem.message)}.`);
 }
 
-/** Returns a parser that collects the different values of a repeated argument. */
 export function collect(parse: (text: string) => string) {
   return (text: string, others: readonly string[] = []): string[] => [...new Set([...others, parse(text)])];
 }

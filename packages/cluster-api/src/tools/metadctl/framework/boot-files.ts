@@ -53,13 +53,11 @@ export function readBootFiles(source: string): BootFiles {
   return singleFile(source, bytes);
 }
 
-/** Returns the instance id in the meta-data among these files, if it has one. */
 export function instanceIdIn(files: ReadonlyMap<BootFile, Uint8Array>): string | null {
   const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
   return read.type === 'ok' ? read.value.instanceId : null;
 }
 
-/** Returns the host name that the meta-data among these files gives a guest, if it has one. */
 export function hostNameIn(files: ReadonlyMap<BootFile, Uint8Array>): string | null {
   const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
   if (read.type !== 'ok') return null;

@@ -35,7 +35,6 @@ export interface ProgramOptions {
   readonly isOutputClosed?: () => boolean;
 }
 
-/** What {@link withClient} passes to a command. */
 export interface ManageSession {
   readonly client: MetadManageClient;
   /**

@@ -4,7 +4,6 @@ import type { Command } from 'commander';
 // commander derives the property `dry_run` and the variable METADCTL_TOKEN_FILE from the declared name, and would treat
 // `--no-merge` as the negation of `--merge`.
 
-/** Spells every option in a text with hyphens. */
 export function withHyphens(text: string): string {
   return text.replace(/--[\w-]+/g, (option) => option.replaceAll('_', '-'));
 }

@@ -11,7 +11,6 @@ export interface TextForms {
   readonly value: () => string;
 }
 
-/** Formats a value or a branch for a script. */
 export function formatContent(content: MetadataValue, form: Exclude<OutputForm, 'table'>): string {
   if (form !== 'value') return formatData(content, form);
   return leavesOf(content)
@@ -41,7 +40,6 @@ export function withoutControls(text: string): string {
   );
 }
 
-/** The paths and values below a branch. */
 export function leavesOf(content: MetadataValue, path = ''): [path: string, value: string][] {
   if (typeof content === 'string') return [[path === '' ? '/' : path, content]];
   return Object.entries(content).flatMap(([name, value]) => leavesOf(value, `${path}/${name}`));

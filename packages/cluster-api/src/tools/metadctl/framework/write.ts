@@ -70,7 +70,6 @@ const PAUSE_MS = { first: 10, longest: 500 };
 const CHANGED_MEANWHILE =
   'somebody else has changed the same data in the meantime, so nothing was written; run the command again';
 
-/** Creates a command for the manage port that has `--dry-run` and `--yes`. */
 export function writeCommand(name: string, description: string): ManageCommand {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the changes without applying them')

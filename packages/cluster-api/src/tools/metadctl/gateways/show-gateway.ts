@@ -20,8 +20,6 @@ import { Listing } from '../framework/listing.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 
-// The output of `gateway list` and `gateway show`.
-
 const KEY_HEADINGS = ['NAME', 'KEY', 'CREATED', 'EXPIRES', 'NETWORKS'];
 /** These come last, so that scripts find the columns of the keys in their places. */
 const STATUS_HEADINGS = ['STATE', 'HEARD', 'RELEASE', 'CA', 'GUARD', 'NICS', 'PROBLEMS'];

@@ -79,7 +79,6 @@ export function changedValuesAdder(
   };
 }
 
-/** The values of `meta-data` as texts. */
 function layerOf(files: StoredFiles): MetadataTree {
   const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
   const plain = (_: string, one: { text?: string }) =>

@@ -2,7 +2,6 @@ import type { Grant } from '../../shared/grant.ts';
 import { printable, ruleText } from '../../shared/text.ts';
 import { formatTable } from '../framework/output.ts';
 
-/** Formats a grant as indented lines: the keys of its mapping, and then its rules. */
 export function formatGrant({ mapping, rules }: Grant): string[] {
   const keys = [...mapping].map(([key, target]) => [
     `  /self${printable(key)}`,

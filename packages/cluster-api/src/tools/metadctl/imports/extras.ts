@@ -15,7 +15,6 @@ export interface ImportScope {
 
 /** What the cluster has within the scope, but the source does not have. */
 export interface Extras {
-  /** The paths of the values. */
   readonly paths: readonly string[];
   /** The addresses that have a mapping or rules. */
   readonly addresses: readonly string[];

@@ -29,7 +29,6 @@ const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 const MAX_PEM_BYTES = 1024 * 1024;
 const TIMEOUT_MS = 120_000;
 
-/** The source has responded with an error. */
 export class SourceRefusal extends CommandError {
   /** Null for gRPC. */
   readonly httpStatus: number | null;
@@ -120,7 +119,6 @@ export async function bytesOf(response: AsyncIterable<Buffer>): Promise<Buffer> 
   return Buffer.concat(chunks);
 }
 
-/** Builds the error for a response that does not have the expected form. */
 export function unexpected(source: string, expected: string): CommandError {
   return new CommandError(`${source} did not respond with ${expected}; check the address and the port`);
 }

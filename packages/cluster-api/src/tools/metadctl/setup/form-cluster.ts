@@ -58,7 +58,6 @@ export function askEach(
   });
 }
 
-/** Waits until all nodes respond, and `findObstacle` finds nothing in their statuses. */
 export async function waitForNodes(
   nodes: readonly RecordedNode[],
   access: Access,

@@ -27,7 +27,6 @@ const TOKENS = ['cluster-token', 'manage-token'] as const;
 /** A certificate that expires within this time is not installed on a machine. */
 const MIN_REST_MS = 30 * 86_400_000;
 
-/** A certificate and its private key, in PEM. */
 interface Pair {
   readonly certificate: string;
   readonly key: string;
@@ -209,7 +208,6 @@ export class KeyDirectory {
     return unlessFailed(() => createPrivateKey(readFileSync(join(this.path, `${name}.key`))));
   }
 
-  /** Generates the certificate authority and the tokens of a new cluster. */
   async makeSharedKeys(): Promise<void> {
     if (!this.has('ca.crt')) await this.#makeAuthority();
     this.#writing(() => removeDurably(this.#pathToChange('ca.new')));

@@ -60,7 +60,6 @@ export class Machine {
     return this.#outputOf(await this.#start(`${ONE_AT_A_TIME}\n${script}`, values, { input }));
   }
 
-  /** Returns whether a command succeeds. */
   async test(command: string, values?: Values): Promise<boolean> {
     return (await this.run(`if ${command}; then echo yes; fi`, values)) !== '';
   }

@@ -3,7 +3,6 @@ import { joinPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
 /** The content of a JSON or YAML file. Every scalar is text, exactly as it was written: `1.10` stays `1.10`. */
 export type Tree = string | readonly Tree[] | TreeMap;
 
-/** An object in a file. */
 export interface TreeMap {
   readonly [key: string]: Tree;
 }
@@ -29,12 +28,10 @@ export function newTreeMap<Value = Tree>(): Record<string, Value> {
   return Object.create(null);
 }
 
-/** The part of a file that one key leads to. */
 export function partOf({ tree, where }: Parsed, key: string): Parsed {
   return { tree: (isTreeMap(tree) ? tree[key] : undefined) ?? '', where: (keys) => where([key, ...keys]) };
 }
 
-/** All paths that have one of these paths below them. */
 export function branchesAbove(paths: Iterable<string>): Set<string> {
   const branches = new Set<string>();
   for (const path of paths) addBranchesAbove(path, branches);

@@ -46,7 +46,6 @@ export function exists({ record, addressGrants }: Host): boolean {
   return record !== null || !addressGrants.every(isEmpty);
 }
 
-/** Whether these grants are not all equal. */
 export function grantsDiffer(grants: readonly Grant[]): boolean {
   return grants.some((grant) => !isSame(grant, grants[0] ?? grant));
 }

@@ -107,7 +107,6 @@ export function cursorOf(name: string): string {
   return Buffer.from(name).toString('base64url');
 }
 
-/** The reverse of `cursorOf`. */
 export function nameIn(cursor: string): string {
   return Buffer.from(cursor, 'base64url').toString();
 }
@@ -126,7 +125,6 @@ function documentContent(document: z.ZodType): Content {
   return { [CONTENT_TYPE.json]: document, [CONTENT_TYPE.yaml]: document };
 }
 
-/** The schema of a `PageBody`. */
 export function pageSchema(collection: string, item: z.ZodType) {
   const cursor = z.string().nullable() satisfies SchemaOf<Page<unknown>['cursor']>;
   return z.object({ [collection]: z.array(item), cursor });

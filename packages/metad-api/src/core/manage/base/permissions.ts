@@ -24,7 +24,6 @@ const CHANGE_GRANTS: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };
 const WRITE_EVERYTHING: Need = { scopes: ['write'], path: ROOT };
 
-/** Returns a problem if the identity may not read this path of a tree. */
 export function findReadLack(
   identity: Identity,
   tree: 'data' | 'mapping' | 'rule',

@@ -38,7 +38,6 @@ const KEY_VALUE = z
   .describe(
     `A data path, a list of 1 to ${MAX_LAYERS} data paths to merge (later paths override earlier ones), or an object with nested mapping keys`,
   );
-/** The mapping of one client. */
 export const MAPPING = z.record(KEY, KEY_VALUE) satisfies WideSchemaOf<Mapping>;
 
 /** The documents that can be written to the root of the mappings, and below it. */

@@ -4,8 +4,7 @@ import { clientInAnySpelling, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { PortContext } from '../../routing/context.ts';
 
-// A network is a named address space. A client is an address in a network: `10.0.0.5@red`, or `10.0.0.5` in the default
-// network. The query parameter `network` lets a request leave out the `@red`.
+// The query parameter `network` lets a request leave out the `@red` of a client such as `10.0.0.5@red`.
 
 /** The parameter `network` of a request. Null if it has none. */
 export type NamedNetwork = string | null;

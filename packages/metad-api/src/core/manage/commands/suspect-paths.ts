@@ -72,7 +72,6 @@ export function suspectOfRule({ path, mode }: AccessRule): Suspect | null {
   return findSuspect(path, mode === FORBID ? 'forbid' : 'allow');
 }
 
-/** Whether the data has the suspect name. */
 export function isInUse(view: StateView, { stem }: Suspect): boolean {
   return view.leavesPage('data', stem, { after: null, limit: 1 }).length > 0;
 }

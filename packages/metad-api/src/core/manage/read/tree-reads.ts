@@ -54,7 +54,6 @@ import type { TreeKind } from '../commands/tree-commands.ts';
 import { catchUpWithTags, findUnchanged, waitForChange } from './conditional-read.ts';
 import { showLayers } from './mapping-answer.ts';
 
-/** Maximum and default number of leaves in a page. */
 const MAX_PAGE_LEAVES = 1000;
 const MAX_PAGE_BYTES = 4 * 1024 * 1024;
 

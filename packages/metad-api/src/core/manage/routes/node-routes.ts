@@ -9,7 +9,6 @@ import { needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts'
 import { LACKS_ROWS, servingOf } from '../../serving.ts';
 import type { ManageParts } from '../base/common.ts';
 
-/** Renders the metrics of the node. */
 export type MetricsPage = () => Promise<{ readonly contentType: string; readonly body: string }>;
 
 /** Creates a JSON response. Unlike `c.json`, it also sets `Content-Length` in the response to a HEAD request. */
@@ -38,7 +37,6 @@ const CURRENT_QUERY = z.object({
     ),
 });
 
-/** Routes about the node itself: `/health`, `/ready`, `/current` and `/metrics`. */
 export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPage | undefined): void {
   addRoute(app, HEALTH, (c) => respond(c, UP));
   const route = createRoute({

@@ -54,7 +54,6 @@ interface TreeRoute {
   readonly document: z.ZodType;
 }
 
-/** The routes of `/v1/data` or `/v1/mapping`, and of all paths below. */
 export function treeRoutes(app: PortApp, kind: TreeKind, documents: TreeDocuments, parts: ManageParts): void {
   const name = kind.tree === 'data' ? 'Data' : 'Mapping';
   for (const target of [

@@ -89,7 +89,6 @@ function describeFailed(
   return listedAs === undefined ? problem : atItem(listedAs, index, problem);
 }
 
-/** Describes a condition that did not hold at the version `now`. */
 function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
   if (tree === 'setting') return `the setting ${path.slice(1)} has changed`;

@@ -37,7 +37,6 @@ import { problemOf } from './write-problems.ts';
 // The checks come before the proposal. The state machine decides only what depends on the order of writes, such as
 // preconditions, repeated requests, undo and conflicts between hosts.
 
-/** The headers of every write. */
 export const WRITE_HEADERS = z.object({
   'idempotency-key': z
     .string()

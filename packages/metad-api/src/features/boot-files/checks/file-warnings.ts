@@ -63,7 +63,6 @@ export function warningsOfFiles(
 /** These two files may be large, and their warnings depend on nothing else of a host. */
 const SCRIPTS = ['user-data', 'vendor-data'];
 
-/** Returns a function that tells whether it gets a key for the first time. */
 function firstTimes(): (key: string) => boolean {
   const seen = new Set<string>();
   return (key) => seen.size < seen.add(key).size;

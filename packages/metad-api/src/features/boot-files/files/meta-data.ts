@@ -85,7 +85,6 @@ export function publicKeysIn(metaData: YamlMap): ReadonlyMap<string, string> {
   return keys;
 }
 
-/** Returns the first entry of `public-keys` with a line that is no public key. */
 export function findWrongPublicKey(metaData: YamlMap): Key | undefined {
   const given = metaData.get('public-keys') ?? [];
   const isWrong = (line: string) => !/(?:^|\s)(?:ssh|ecdsa|sk)-\S{1,60}\s+AAAA/.test(line);

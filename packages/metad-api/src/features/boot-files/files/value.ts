@@ -12,7 +12,6 @@ export class Literal {
   }
 }
 
-/** A value in a parsed YAML file: a scalar, a list or a map. */
 export type Value = string | Literal | readonly Value[] | YamlMap;
 export type YamlMap = ReadonlyMap<string, Value>;
 

@@ -36,7 +36,6 @@ export function bitsOf(address: Address): number {
   return address.kind() === 'ipv4' ? 32 : 128;
 }
 
-/** The destination of a default route with this gateway. */
 export function defaultDestination(gateway: Address): Prefix {
   return { address: ipaddr.parse(gateway.kind() === 'ipv4' ? '0.0.0.0' : '::'), length: 0 };
 }

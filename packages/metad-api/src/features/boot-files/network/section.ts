@@ -72,7 +72,6 @@ export class Field {
     this.findings = findings;
   }
 
-  /** Warns if the value is missing. */
   required(): this {
     if (this.value === undefined) this.findings.fault(this.key, 'is missing');
     return this;

@@ -112,7 +112,6 @@ function readLink(type: string, entry: Section): Link | undefined {
   return { type, parent, vlanId, ...readCommon(id, entry) };
 }
 
-/** Reads all remaining keys of a link. */
 function readCommon(id: string, entry: Section): LinkBase {
   const subnets = readAll(entry.get('subnets').items(), (subnet) => readSubnet(subnet.section()));
   const common: LinkBase = {

@@ -106,7 +106,6 @@ function readVlan(id: string, device: Section): Link | undefined {
   return { type: 'vlan', parent, vlanId, ...readCommon(device, { id, name: id, mac }) };
 }
 
-/** Reads all remaining keys of a device. */
 function readCommon(device: Section, names: Pick<LinkBase, 'id' | 'name' | 'mac'>): LinkBase {
   const dns = device.get('nameservers').section();
   const common: LinkBase = {

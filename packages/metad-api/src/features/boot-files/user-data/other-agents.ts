@@ -59,7 +59,6 @@ function findJsonFault(json: string, effect: string): string | null {
   return line === null ? null : `is not valid JSON in line ${line}, so ${effect}`;
 }
 
-/** Checks one YAML document of a machine configuration. */
 export function findTalosFault(document: string): string | null {
   const file = readYaml(Buffer.from(document), MAX_CHECKED_TOKENS);
   if (file.type !== 'read') return file.type === 'invalid' ? file.reason : null;

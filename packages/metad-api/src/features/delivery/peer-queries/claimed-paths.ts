@@ -11,7 +11,6 @@ const APPLY_MS = 30_000;
 /** A guest that drops a path may begin its next long poll this much before it closes the old one. */
 const OVERLAP_MS = 1000;
 
-/** A path for which a guest has made claims. */
 interface ClaimedPath {
   readonly path: string;
   /** The requests for the path: at all nodes, and from all addresses of the guest. */

@@ -29,7 +29,6 @@ export interface GrantSource extends Pick<HostRecord, 'profiles'> {
   readonly range?: string;
 }
 
-/** The state of access before a previewed write, and after it. */
 export interface BeforeAndAfter {
   readonly before: AccessState;
   readonly after: AccessState;

@@ -22,7 +22,6 @@ const PAGE_NAMES = 128;
 /** The hosts, addresses and ranges for which a write changes something. */
 export class ReachedClients {
   readonly hosts = new Set<string>();
-  /** The addresses that have no host. */
   readonly addresses = new Set<string>();
   readonly ranges = new Set<string>();
   readonly #scan: Scan;
@@ -176,7 +175,6 @@ export class ReachedClients {
     return old !== null && next !== null && !old.equals(next);
   }
 
-  /** Calls `visit` for each name of a list that is read in pages. */
   *#each(
     read: (page: RecordPage) => string[],
     visit: (name: string) => void,

@@ -45,7 +45,6 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
   return paths;
 }
 
-/** Returns all ancestors of these paths, except the root. */
 function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<string>> {
   const branches = new Set<string>();
   for (const path of paths) {

@@ -37,7 +37,6 @@ function* resolveBoolean(decision: BooleanOrSteps): Steps<boolean> {
   return typeof decision === 'boolean' ? decision : yield* decision;
 }
 
-/** Selects everything at and below a path. */
 export function selectionAt(path: string): DataSelection {
   return {
     mayBeIn: (branch) => overlaps(branch, path),
@@ -133,7 +132,6 @@ export class Candidates {
     }
   }
 
-  /** Calls `visit` for each range that is a candidate. */
   *eachRange(after: string, visit: (range: string, entitlement: Entitlement) => BooleanOrSteps): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | undefined = after; last !== undefined; ) {
@@ -199,7 +197,6 @@ function grantsOfNextAddresses(host: HostRecord | null | undefined): Grant[] {
   return host?.parked ? [host.parked, ...next] : next;
 }
 
-/** Whether one of two paths is at or below the other. */
 export function overlaps(one: string, other: string): boolean {
   return isAtOrBelow(one, other) || isAtOrBelow(other, one);
 }

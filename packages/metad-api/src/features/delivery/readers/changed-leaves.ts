@@ -27,7 +27,6 @@ export class ChangedLeaves implements DataSelection {
     return this.#keys.length === 0;
   }
 
-  /** Yields the changed paths at or below `branch`. */
   *within(branch: string): Generator<string> {
     const start = startOf(branch);
     for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); at += 1)
@@ -55,7 +54,6 @@ export class ChangedLeaves implements DataSelection {
     return false;
   }
 
-  /** Returns the index of the first key that is not less than `key`. */
   #firstFrom(key: string): number {
     return firstIndexWhere(this.#keys, (one) => one >= key);
   }

@@ -165,7 +165,6 @@ interface FoundHost {
   readonly networks: readonly string[];
 }
 
-/** Returns a list with the host that has this id, or an empty list. */
 function hostWith(view: StateView, id: string): FoundHost[] {
   const registry = view.registry();
   return registry.hostsBy('id', id.toWellFormed(), { limit: 1 }).flatMap((name) => {

@@ -36,7 +36,6 @@ interface Row {
   readonly host: HostRecord;
 }
 
-/** Whether the states of the guests decide which hosts a page has. */
 export function needsStates({ state, sort }: HostListQuery): boolean {
   return state !== undefined || sort === 'state' || sort === 'asked';
 }

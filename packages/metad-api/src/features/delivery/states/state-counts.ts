@@ -39,7 +39,6 @@ export interface Census extends Pick<GuestStates, 'queriedAt' | 'unresponsive'> 
   readonly total: Tally;
   /** By network. A host counts in each of its networks, with the state of its addresses there. */
   readonly hosts: ReadonlyMap<string, Tally>;
-  /** The addresses without a host, by network. */
   readonly withoutHost: ReadonlyMap<string, Tally>;
   readonly tenants: ReadonlySet<string>;
   /** Whether the hosts have more than `MAX_NETWORKS` networks. */

@@ -21,7 +21,6 @@ interface HeartbeatParts {
   readonly describeNode: ((gateways: number) => object) | undefined;
 }
 
-/** One gateway's stream. */
 interface Listener {
   readonly sink: EventSink;
   readonly fingerprint: string;

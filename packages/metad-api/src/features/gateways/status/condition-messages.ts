@@ -8,7 +8,6 @@ import type { SeenVm } from './vm-index.ts';
 // The message and the one remedy of each condition. A command has only checked values, and never the name of a VM. Unless it
 // is safe, it has placeholders, so that it can't be run without a decision.
 
-/** The code and the facts of a condition. */
 export interface Diagnosis {
   readonly code: HostCondition['code'];
   readonly vm?: SeenVm;
@@ -123,7 +122,6 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
   }
 }
 
-/** Explains a VM whose UUID or NICs differ from those of the host. */
 function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Diagnosis): Explanation {
   const { isOwn, isSafe, added, blocker, nics = [] } = diagnosis;
   const title = titleOf(vm);

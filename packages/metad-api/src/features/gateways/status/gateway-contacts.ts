@@ -5,8 +5,7 @@ import type { GatewayAccess } from '../../records/gateway-access.ts';
 import { type GatewayReport, readReport, type ServedNic, shortened, textOf } from './gateway-report.ts';
 import { type SeenVm, VmIndex } from './vm-index.ts';
 
-// A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
-// keeps those reports, indexed by gateway and by NIC. A NIC is identified by its client name.
+// This file keeps the gateways' reports of their running VMs, indexed by gateway and by the client name of each NIC.
 
 /** A gateway probes each node that it uses, or acknowledges its heartbeats, at least this often. */
 export const PROBE_INTERVAL_MS = 5000;
@@ -218,7 +217,6 @@ export class GatewayContacts {
     );
   }
 
-  /** Returns the NICs that several gateways report now, each with its endpoints. */
   contested(): (readonly [client: string, endpoints: GatewayEndpoint[]])[] {
     return [...this.#repeated]
       .map((client) => [client, this.#runningAt(client)] as const)

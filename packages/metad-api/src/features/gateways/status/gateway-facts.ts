@@ -6,8 +6,7 @@ import type { GatewayReport } from './gateway-report.ts';
 import { refusalOf } from './refused-vms.ts';
 import { type VmLookup, vmsWithNic } from './vm-index.ts';
 
-// Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `GatewayEndpoint` is that gateway at
-// one source address. Callers must pass the most recently seen endpoint first.
+// Builds the status of one gateway from its reports. Callers must pass the most recently seen endpoint first.
 
 /** Returns the summary that the list of gateways shows. */
 export function summaryOf(endpoints: readonly GatewayEndpoint[], now: number) {

@@ -7,8 +7,7 @@ import { quote } from '../../../core/render/quote.ts';
 import { type GatewayContacts, type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';
 
-// Finds the problems of a gateway, the metadata proxy on a hypervisor. The metrics, health and the console all show
-// them. A `GatewayEndpoint` is a gateway at one source address.
+// Finds the problems of a gateway. The metrics, health and the console all show them.
 
 /** After a migrated VM has begun to run, its old hypervisor removes the tap within this time. */
 const HAND_OVER_MS = 30_000;
@@ -57,7 +56,6 @@ export function silenceOf(last: GatewayEndpoint | undefined): GatewayProblem {
 /** Whether a bridge or VLAN that this gateway manages has a network on any gateway. */
 type SegmentTest = (segment: string) => boolean;
 
-/** Returns the problems of a gateway that is not silent. */
 export function problemsOf(
   endpoints: readonly GatewayEndpoint[],
   gateways: GatewayContacts,

@@ -76,8 +76,8 @@ interface RemoteReport {
  * hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent only to a node
  * that does not have it.
  *
- * An invited learner is a non-voting node that is trusted less than the others. Its information is *untrusted*, even
- * after a trusted member has passed it on. Such information is used only for a gateway that contacts no trusted node.
+ * An invited learner's information is *untrusted*, even after a trusted member has passed it on. Such information is
+ * used only for a gateway that contacts no trusted node.
  */
 export class GatewayQueries {
   readonly #parts: QueryParts;

@@ -8,8 +8,8 @@ import { MAC, MAX_VM_NAME_BYTES, PROOF, UUID } from '../../records/gateway-proto
 import { MAX_ITEMS_PER_VM, readNic } from '../../records/gateways.ts';
 import { MAX_MARK_LENGTH } from '../../records/tenant-mark.ts';
 
-// Parses the report that a gateway, the metadata proxy on a hypervisor, sends to the nodes: its VMs' NICs, and its
-// warnings. All its texts are untrusted. integrations/gateway/relay/report.go writes it.
+// Parses the report that a gateway sends to the nodes: its VMs' NICs, and its warnings. All its texts are untrusted.
+// integrations/gateway/relay/report.go writes it.
 
 const MAX_NICS_PER_REPORT = 2000;
 const MAX_WARNINGS = 32;

@@ -56,9 +56,9 @@ interface KnownGateway {
 }
 
 /**
- * Decides whether each gateway, the metadata proxy on a hypervisor, is up, silent or off. It uses the probes that all
- * members have received. Two flags are replicated, because they must survive a restart of all nodes:
- * that a gateway has been seen at least once, and that an admin has marked it as off. Writing them creates no new version.
+ * Decides whether each gateway is up, silent or off. It uses the probes that all members have received. Two flags are
+ * replicated, because they must survive a restart of all nodes: that a gateway has been seen at least once, and that an
+ * admin has marked it as off. Writing them creates no new version.
  */
 export class GatewayWatch {
   readonly #parts: WatchParts;

@@ -27,7 +27,6 @@ const INVENTORY = z.object({
   problem: z.string().max(512),
 });
 
-/** The VMs in the inventories of one or more rounds. */
 export class ListedVms extends VmIndex {
   readonly uuidsOnly = new Set<string>();
   /** Each gateway of a Proxmox cluster lists all its VMs. */

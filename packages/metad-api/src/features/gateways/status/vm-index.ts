@@ -69,7 +69,6 @@ export class VmIndex implements VmLookup {
     this.#isRecent = isRecent;
   }
 
-  /** Replaces the VMs of a source. */
   set(source: SeenVm['source'], report: GatewayReport | null, listed = report?.body.stopped ?? []): void {
     for (const vm of this.#bySource.get(source) ?? [])
       for (const mark of marksOf(vm)) this.#byMark.delete(mark, vm);

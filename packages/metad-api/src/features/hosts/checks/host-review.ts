@@ -29,7 +29,6 @@ const MAX_WARNINGS = 5;
 /** The MAC addresses that no gateway serves: those with an odd first byte, and zero. */
 const NO_NIC = /^(?:.[13579bdf](?::[\da-f]{2}){5}|00(?::00){5})(?:@|$)/;
 
-/** Whether `reviewHosts` has anything to do. */
 export function isReviewed({ type }: { readonly type: string }): boolean {
   return type === 'putHost' || type === 'putProfile' || type === 'bindAddress' || type === 'releaseAddress';
 }

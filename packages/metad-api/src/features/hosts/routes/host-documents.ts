@@ -91,7 +91,6 @@ export const CONDITION = z
   } satisfies ShapeOf<HostCondition>)
   .meta({ id: 'HostCondition' });
 
-/** A host in a response. */
 export const HOST = z
   .object({
     name: z.string(),

@@ -122,7 +122,6 @@ const SHOW = createRoute({
   },
 });
 
-/** The routes that read the own boot files of a host or a profile. */
 export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: DeliveryParts): void {
   const collection = `${owner.toLowerCase()}s`;
   const present = createRoute({
@@ -162,7 +161,6 @@ export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
   fileRoutes(app, 'Host', parts);
 }
 
-/** Responds with the host that the path specifies. */
 export function showHost(
   { http, form, path, identity }: RequestVariables,
   { feed, scheduler }: DeliveryParts,

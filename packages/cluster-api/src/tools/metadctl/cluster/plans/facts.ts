@@ -2,7 +2,6 @@ import type { ClusterRecord, RecordedNode } from '../../access/cluster-record.ts
 
 // The result of a survey, and what follows from it. Nothing in this folder does I/O.
 
-/** The data of a node that has joined a cluster. */
 export interface NodeData {
   readonly cluster: string;
   readonly version: number;
@@ -54,7 +53,6 @@ export interface NodeFacts {
 export interface Survey {
   /** The key directory, for messages. */
   readonly keys: string;
-  /** Each address that was queried. */
   readonly addresses: readonly string[];
   /** A machine that SSH has not reached is here too, if its manage port has responded. */
   readonly nodes: readonly NodeFacts[];
@@ -120,7 +118,6 @@ export function listStartable({ nodes }: Survey, cluster: string | undefined): s
   return listAddresses(stopped.filter(({ data }) => data && data.cluster === (cluster ?? data.cluster)));
 }
 
-/** One line for each machine. */
 export function describeSurvey(survey: Survey): string[] {
   return [...Map.groupBy(survey.addresses, (one) => mainAddress(survey, one))].map(([address, all]) => {
     const [node, silence] = [nodeAt(survey, address), survey.unreached.get(address)];
