@@ -4,6 +4,7 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { StoreError } from '@metad/kv-store';
 import { reasonOf } from '../process/reason.ts';
+import { unlessFailed } from '../process/unless-failed.ts';
 import { isStream, openInput, readerOf } from './descriptors.ts';
 import { withTemporaryCopy } from './temporary-copy.ts';
 import { type Decrypt, findPacking, HEAD_BYTES, unpack } from './unpack.ts';
@@ -43,12 +44,8 @@ export async function withBackupFile<T>(input: BackupInput, use: (file: string) 
 }
 
 function needsCopy(path: string): boolean {
-  try {
-    return isStream(path) || findPacking(readHead(path)) !== undefined;
-  } catch {
-    // The verification says why the file can't be read.
-    return false;
-  }
+  // The verification says why a file can't be read.
+  return unlessFailed(() => isStream(path) || findPacking(readHead(path)) !== undefined) ?? false;
 }
 
 function readHead(path: string): Buffer {

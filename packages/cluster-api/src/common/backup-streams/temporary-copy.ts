@@ -5,6 +5,7 @@ import { StoreError } from '@metad/kv-store';
 import { removeDurably } from '@metad/kv-store/internal';
 import { isRunning } from '../process/pid-file.ts';
 import { reasonOf } from '../process/reason.ts';
+import { unlessFailed } from '../process/unless-failed.ts';
 
 export interface TemporaryCopy {
   /** Errors about the content use this name instead of the temporary one. */
@@ -58,7 +59,8 @@ function createPrivateDirectory(parent: string | undefined): string {
 
 /** Removes the copies that killed processes of this user have left behind. */
 export function removeAbandonedCopies(parent = tmpdir()): void {
-  for (const name of namesIn(parent)) {
+  // A directory may allow writing, but not listing.
+  for (const name of unlessFailed(() => readdirSync(parent)) ?? []) {
     const [, pid, start] =
       (name.startsWith(PREFIX) && /^(\d{1,9})-(\d+)-\w{6}$/.exec(name.slice(PREFIX.length))) || [];
     if (pid === undefined || (isRunning(Number(pid)) && startTimeOf(Number(pid)) === start)) continue;
@@ -73,20 +75,7 @@ export function removeAbandonedCopies(parent = tmpdir()): void {
  * is not enough to identify a process: after a reboot or in a new container, it may belong to another process.
  */
 function startTimeOf(pid: number): string {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The start time is field 22. Counting begins at the end of field 2, the name, which may contain spaces.
-    return stat.slice(stat.lastIndexOf(')')).split(' ')[20] ?? '0';
-  } catch {
-    return '0';
-  }
-}
-
-/** Lists a directory. Returns nothing on an error, because a directory may allow writing but not listing. */
-function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
+  const stat = unlessFailed(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '';
+  // The start time is field 22. Counting begins at the end of field 2, the name, which may contain spaces.
+  return stat.slice(stat.lastIndexOf(')')).split(' ')[20] ?? '0';
 }

@@ -2,6 +2,7 @@ import { readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { withoutTokens } from '../../common/process/hidden-secrets.ts';
 import { reasonOf } from '../../common/process/reason.ts';
+import { unlessFailed } from '../../common/process/unless-failed.ts';
 import { isLoopback } from '../../common/values/address.ts';
 import { isToken, TOKEN_FORM } from '../../common/values/values.ts';
 import type { SettingsCheck } from './settings-check.ts';
@@ -60,13 +61,9 @@ function modeIfNotPrivate({ mode }: Stats): string | null {
   return (mode & GROUP_AND_OTHERS) === 0 ? null : `0${(mode & 0o777).toString(8).padStart(3, '0')}`;
 }
 
+/** The caller opens the file as well, and reports an error. */
 function statsOf(path: string): Stats | null {
-  try {
-    return statSync(path, { throwIfNoEntry: false }) ?? null;
-  } catch {
-    // The caller opens the file as well, and reports the error.
-    return null;
-  }
+  return unlessFailed(() => statSync(path)) ?? null;
 }
 
 /**

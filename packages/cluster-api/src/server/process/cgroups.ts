@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
+import { unlessFailed } from '../../common/process/unless-failed.ts';
 
 // Node.js reads only the limits of the process's own cgroup. A limit can also be on a parent, such as a systemd slice or
 // a pod. `root` is the root of the file system.
@@ -40,9 +41,5 @@ function numbersIn(folder: string, ...files: readonly string[]): number[] {
 
 /** A file that is missing or forbidden sets no limit. */
 function read(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
+  return unlessFailed(() => readFileSync(file, 'utf8')) ?? '';
 }

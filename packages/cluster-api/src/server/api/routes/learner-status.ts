@@ -1,5 +1,6 @@
 import { type Membership, type NodeId, voters } from '@metad/raft-core';
 import { z } from 'zod';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { printable } from '../../peers/handshake/handshake.ts';
 import { LAST_REPAIR } from './comparison-schema.ts';
 import { EXPIRY, LOG_ID, type MemberStatus, NODE_STATUS, type NodeStatus } from './status-schema.ts';
@@ -65,7 +66,7 @@ export function readLearnerStatus(
   text: string,
   { id, voterStatus, membership }: LearnerContext,
 ): MemberStatus | null {
-  const reported = REPORTED.safeParse(parse(text)).data;
+  const reported = REPORTED.safeParse(unlessFailed(() => JSON.parse(text).Ok)).data;
   if (reported === undefined) return null;
   const byVoter = <T>(value: (voter: NodeId) => T) =>
     Object.fromEntries([...voters(membership)].map((voter) => [voter, value(voter)]));
@@ -90,12 +91,4 @@ export function readLearnerStatus(
     removed: false,
     waits_for: null,
   };
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text)?.Ok;
-  } catch {
-    return null;
-  }
 }

@@ -20,6 +20,7 @@ import {
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 
@@ -208,10 +209,7 @@ const MAX_OLD_FOLDERS = 10;
  * if the directory can't be read: the node must still report its status when its disk fails.
  */
 export function findOldData(dataDir: string): string[] | undefined {
-  try {
-    const names = readdirSync(dataDir).filter((name) => /^(?:old-|restoring|restored$)/.test(name));
-    return names.length === 0 ? undefined : names.sort().slice(0, MAX_OLD_FOLDERS);
-  } catch {
-    return undefined;
-  }
+  const all = unlessFailed(() => readdirSync(dataDir)) ?? [];
+  const names = all.filter((name) => /^(?:old-|restoring|restored$)/.test(name));
+  return names.length === 0 ? undefined : names.sort().slice(0, MAX_OLD_FOLDERS);
 }

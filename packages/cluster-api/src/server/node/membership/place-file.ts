@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { namingFile, unlessFull, writeDurably } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { formatAddress } from '../../../common/values/address.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 
@@ -28,7 +29,7 @@ export class PlaceFile {
   constructor({ dataDir, start, advertiseCluster, listen, listenCluster }: NodeConfig) {
     this.#file = join(dataDir, 'place.json');
     // The bridges of a clone keep their addresses, so virtual interfaces are used only if there is no network card.
-    const all = orNull(() => readdirSync(INTERFACES)) ?? [];
+    const all = unlessFailed(() => readdirSync(INTERFACES)) ?? [];
     const cards = all.filter((name) => existsSync(join(INTERFACES, name, 'device')));
     this.#isContainer = cards.length === 0;
     this.#here = {
@@ -36,7 +37,7 @@ export class PlaceFile {
       listen: formatAddress(start.type === 'invited' ? listen : listenCluster),
       macs: (this.#isContainer ? all : cards).flatMap(macOf),
     };
-    this.#saved = orNull(() => PLACE.parse(JSON.parse(readFileSync(this.#file, 'utf8'))));
+    this.#saved = unlessFailed(() => PLACE.parse(JSON.parse(readFileSync(this.#file, 'utf8')))) ?? null;
   }
 
   /** False after a restore, for a directory of a release before 0.11.0, and if the file is damaged. */
@@ -92,14 +93,6 @@ export class PlaceFile {
 }
 
 function macOf(name: string): string[] {
-  const mac = orNull(() => readFileSync(join(INTERFACES, name, 'address'), 'utf8').trim()) ?? '';
+  const mac = unlessFailed(() => readFileSync(join(INTERFACES, name, 'address'), 'utf8').trim()) ?? '';
   return /[^0:]/.test(mac) ? [mac] : [];
-}
-
-function orNull<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null;
-  }
 }

@@ -1,6 +1,7 @@
 import { decodeProposal, encodeProposal, type FoundingProposal } from '@metad/kv-store/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 
 // To bootstrap a cluster, empty nodes agree on it before any of them writes an entry (node/founding/founding.ts). Each
 // one sends its view as JSON in a handshake header. The field names in `VIEW` are therefore part of the peer protocol.
@@ -26,16 +27,15 @@ export function encodeFoundingView({ members, proposal, ...rest }: FoundingView)
 /** Returns null if the header is missing, or if this release can't read it. */
 export function decodeFoundingView(header: string | string[] | undefined): FoundingView | null {
   if (typeof header !== 'string') return null;
-  try {
+  const view = unlessFailed(() => {
     const { members, proposal, ...rest } = VIEW.parse(JSON.parse(header));
     return {
       ...rest,
       members: new Map(members),
       proposal: proposal === null ? null : decodeProposal(proposal),
     };
-  } catch {
-    return null;
-  }
+  });
+  return view ?? null;
 }
 
 /** The state that an empty node reports to the other members while it bootstraps a cluster with them. */

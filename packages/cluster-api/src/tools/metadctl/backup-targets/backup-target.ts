@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { StoreError } from '@metad/kv-store';
 import { MAX_PLACE_NAME_LENGTH } from '@metad/metad-api/internal';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
 
@@ -65,11 +66,7 @@ export function isUrl(text: string): boolean {
 
 /** Also returns false if the path can't be accessed. The later attempt to use it as a file reports the error. */
 export function isDirectory(path: string): boolean {
-  try {
-    return path !== '-' && statSync(path).isDirectory();
-  } catch {
-    return false;
-  }
+  return path !== '-' && unlessFailed(() => statSync(path).isDirectory()) === true;
 }
 
 /** Writes and syncs a new file that only this user can read. After a failure, the caller removes the file. */

@@ -1,4 +1,5 @@
 import { BlockList, isIP } from 'node:net';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { usageError } from '../framework/command-error.ts';
 
 // Chooses the proxy for a bucket, as curl does. Node.js then speaks to it. Node.js could also choose, but it would
@@ -30,12 +31,8 @@ export function proxyFor(endpoint: URL, env: NodeJS.ProcessEnv): S3Proxy | undef
 }
 
 function isPlain({ username, password, pathname, search, hash }: URL): boolean {
-  try {
-    decodeURIComponent(`${username}:${password}`);
-    return pathname + search + hash === '/';
-  } catch {
-    return false;
-  }
+  const user = unlessFailed(() => decodeURIComponent(`${username}:${password}`));
+  return user !== undefined && pathname + search + hash === '/';
 }
 
 /** An entry of NO_PROXY is `*`, a range, or an address or a domain with an optional port. */

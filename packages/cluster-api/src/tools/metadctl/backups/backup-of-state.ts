@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildSnapshot, isFull, replayDirectory, type Survivor } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { readQuarantineCause } from '../../../server/for-tools.ts';
 import { CommandError, usageError } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
@@ -58,11 +59,8 @@ export function dataDirectorySource(dataDir: string, warn: (message: string) => 
 }
 
 export function isDataDirectory(path: string): boolean {
-  try {
-    return readdirSync(path).some((name) => /^(log|state(-\d+)?)\.db$/.test(name));
-  } catch {
-    return false;
-  }
+  const names = unlessFailed(() => readdirSync(path)) ?? [];
+  return names.some((name) => /^(log|state(-\d+)?)\.db$/.test(name));
 }
 
 /** Gives `use` an empty directory in `TMPDIR`, and removes it afterward. */

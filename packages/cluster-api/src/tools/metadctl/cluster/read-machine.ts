@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { isWildcard, parseAddress, parseDialAddress } from '../../../common/values/address.ts';
 import { readCertificates } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
@@ -162,11 +163,8 @@ export function membersIn(
 }
 
 function parseReport(text: string): z.output<typeof REPORT> {
-  try {
-    return REPORT.parse(JSON.parse(text));
-  } catch {
-    return { data: 'unreadable', successor: null, names: [] };
-  }
+  const report = unlessFailed(() => REPORT.parse(JSON.parse(text)));
+  return report ?? { data: 'unreadable', successor: null, names: [] };
 }
 
 async function runSurvey(node: InstalledNode, folder: string | undefined): Promise<Map<string, string>> {

@@ -1,4 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 
 /**
  * A program and its descendants. A process group would be simpler, but Node.js creates one only with a new session. The
@@ -46,18 +47,10 @@ function runningProcesses(): ReadonlyMap<number, number> {
 
 /** Empty if the process has exited, or belongs to another user. */
 function procFile(pid: number, name: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${name}`, 'latin1');
-  } catch {
-    return '';
-  }
+  return unlessFailed(() => readFileSync(`/proc/${pid}/${name}`, 'latin1')) ?? '';
 }
 
 /** Sends a signal; 0 only tests the process. Returns false if the process has exited, or belongs to another user. */
 function send(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
-  }
+  return unlessFailed(() => process.kill(pid, signal)) ?? false;
 }

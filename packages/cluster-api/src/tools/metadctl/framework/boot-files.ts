@@ -5,6 +5,7 @@ import type { BootFile } from '@metad/metad-api/client';
 import { readMetaData } from '@metad/metad-api/internal';
 import { readUserBytes } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { CommandError, usageError } from './command-error.ts';
 
 // Reads the boot files, such as user-data, that `--cloud-init` or a cell of a table names.
@@ -96,12 +97,9 @@ function isPipe(path: string): boolean {
   return path === '-' || statOf(path)?.isFIFO() === true;
 }
 
+/** The attempt to read the path as a file reports an error. */
 function statOf(path: string): Stats | null {
-  try {
-    return statSync(path);
-  } catch {
-    return null; // The attempt to read it as a file reports the error.
-  }
+  return unlessFailed(() => statSync(path)) ?? null;
 }
 
 function readFolder(folder: string): BootFiles {
@@ -125,13 +123,9 @@ function misnamedIn(folder: string, content: BootFiles['content']): string[] {
   });
 }
 
-/** An ignored file may be unreadable. */
+/** The name of an unreadable file alone decides. */
 function contentOrNothing(file: string): Buffer | null {
-  try {
-    return readFile(file);
-  } catch {
-    return null; // Its name alone decides then.
-  }
+  return unlessFailed(() => readFile(file)) ?? null;
 }
 
 /** Returns null if there is no such file. */

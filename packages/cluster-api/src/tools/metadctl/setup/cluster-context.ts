@@ -1,9 +1,10 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { ADDRESS, type RecordedNode } from '../access/cluster-record.ts';
 import { conflict } from '../framework/command-error.ts';
 import { type Context, ContextFile } from '../framework/context-file.ts';
-import { type KeyDirectory, unlessFailed } from './key-directory.ts';
+import type { KeyDirectory } from './key-directory.ts';
 import { endpointOf } from './node-settings.ts';
 
 const DEFAULT_NAME = 'prod';

@@ -7,6 +7,7 @@ import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode, issueServer } from '../../../common/certificates/issue.ts';
 import { namesHost } from '../../../common/certificates/names.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { isSignedBy, readCertificates } from '../../../server/for-tools.ts';
 import { AUTHORITY_DAYS, hostAddress } from '../access/cert.ts';
 import { readAuthority } from '../access/cert-files.ts';
@@ -299,12 +300,4 @@ function nameOf(holder: Holder): string {
 
 function replacedKeyOf({ address }: Pick<Holder, 'address'>): string {
   return `learner-${address}.key.replaced`;
-}
-
-export function unlessFailed<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

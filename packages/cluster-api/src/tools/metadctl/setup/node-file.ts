@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { dump, load, YAMLException } from 'js-yaml';
 import { z } from 'zod';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
+import { unlessFailed } from '../../../common/process/unless-failed.ts';
 import { readTokenFile } from '../../../server/for-tools.ts';
 import { CommandError } from '../framework/command-error.ts';
 
@@ -68,9 +69,6 @@ export function sharesClusterToken(directory: string, text = ''): boolean {
 function hasKeyOfCertificate({ files }: NodeFile): boolean {
   const ending = (end: string): string =>
     Object.entries(files).find(([name]) => name.startsWith('node-') && name.endsWith(end))?.[1] ?? '';
-  try {
-    return new X509Certificate(ending('.crt')).checkPrivateKey(createPrivateKey(ending('.key')));
-  } catch {
-    return false;
-  }
+  const check = () => new X509Certificate(ending('.crt')).checkPrivateKey(createPrivateKey(ending('.key')));
+  return unlessFailed(check) ?? false;
 }
