@@ -91,15 +91,11 @@ function readPage(view: StateView, after: string): { readonly items: string; rea
   const items: string[] = [];
   let characters = 0;
   for (const [path, value] of view.eachValue('data', after)) {
-    items.push(JSON.stringify({ k: kvKeyOf(path), v: value }));
+    // A key of the KV API is its path without the first slash.
+    items.push(JSON.stringify({ k: path.slice(1), v: value }));
     characters += path.length + value.length;
     if (items.length === MAX_PAGE_ROWS || characters >= PAGE_CHARACTERS)
       return { items: items.join(','), last: path };
   }
   return { items: items.join(','), last: null };
-}
-
-/** Returns the key of the KV API for a path: the path without its first slash. */
-export function kvKeyOf(path: string): string {
-  return path.slice(1);
 }

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { parseKvKey } from '../../../../src/server/api/routes/kv-routes.ts';
-import { kvKeyOf } from '../../../../src/server/api/routes/read-all.ts';
 
 const limits = { maxPathBytes: 20, maxPathDepth: 3 };
 
@@ -13,7 +12,6 @@ describe('a key', () => {
     ['...', '/...'],
   ])('%j is the path %j', (key, path) => {
     expect(parseKvKey(key, limits)).toEqual({ type: 'ok', value: path });
-    expect(kvKeyOf(path)).toBe(key.replace(/^\//, ''));
   });
 
   test.each([
