@@ -1,5 +1,5 @@
 import type { NetworkListener } from '../../common/values/address.ts';
-import type { GivenValue } from './source.ts';
+import type { GivenValue, SettingsSource } from './source.ts';
 
 // This service replaces an older Go program, "the original Metad", which kept its data in etcd. The command lines and
 // configuration files of that program are accepted here too.
@@ -43,10 +43,7 @@ const IMPORT_FLAGS = {
 export function checkOriginal(
   given: ReadonlyMap<string, GivenValue>,
   listeners: readonly NetworkListener[],
-): {
-  errors: string[];
-  warnings: string[];
-} {
+): Omit<SettingsSource, 'given'> {
   const textOf = (name: string): string => {
     const value = given.get(name)?.value ?? '';
     return typeof value === 'string' ? value : (Object.values(value)[0] ?? '');

@@ -13,7 +13,6 @@ const HTTPS_PORT = 443;
 export interface RequestOptions {
   readonly method: 'GET' | 'HEAD' | 'POST';
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string;
   /** Maximum time until the response begins. */
   readonly headersTimeoutMs: number;
   /** Maximum pause within the response. */
@@ -28,7 +27,7 @@ export interface RequestOptions {
  * Rejects with a HeadersTimeoutError, an abort error, or the error of the connection.
  */
 export async function sendRequest(url: URL, options: RequestOptions): Promise<IncomingMessage> {
-  const { method, headers = {}, body, headersTimeoutMs, silenceTimeoutMs, signal, ways = [null] } = options;
+  const { method, headers = {}, headersTimeoutMs, silenceTimeoutMs, signal, ways = [null] } = options;
   const deadline = new AbortController();
   const timeoutError = new HeadersTimeoutError(`no answer within ${headersTimeoutMs} ms`);
   const timer = setTimeout(() => deadline.abort(timeoutError), headersTimeoutMs);
@@ -45,7 +44,7 @@ export async function sendRequest(url: URL, options: RequestOptions): Promise<In
         });
         resolve(response);
       });
-      request.end(body);
+      request.end();
     });
   } finally {
     clearTimeout(timer);

@@ -1,31 +1,28 @@
 import type { PeerLimits } from './limits.ts';
 
-/** How an attempt to open a link ended. */
 export type DialResult = 'linked' | 'refused' | 'failed';
+
+interface DialerOptions {
+  /** Starts one attempt and reports its result later. Returns a function that cancels it. */
+  readonly open: (settle: (result: DialResult) => void) => () => void;
+  readonly limits: Pick<PeerLimits, 'redialMinMs' | 'redialMaxMs'>;
+  readonly random?: () => number;
+}
 
 /**
  * Keeps one link to one peer open. It dials at once, and again after each failure and each lost link. The pauses
  * double, with a random part, so that the nodes of a cluster do not dial at the same moments.
  */
 export class PeerDialer {
-  readonly #open: (settle: (result: DialResult) => void) => () => void;
-  readonly #limits: Pick<PeerLimits, 'redialMinMs' | 'redialMaxMs'>;
-  readonly #random: () => number;
+  readonly #options: DialerOptions;
   #state: DialerState = { type: 'idle' };
   /** Number of recent failures. The pause before the next dial doubles for each one. */
   #failures = 0;
   /** Number of consecutive links that were closed soon after they had opened. */
   #shortLinks = 0;
 
-  constructor(options: {
-    /** Starts one attempt and reports its result later. Returns a function that cancels it. */
-    readonly open: (settle: (result: DialResult) => void) => () => void;
-    readonly limits: Pick<PeerLimits, 'redialMinMs' | 'redialMaxMs'>;
-    readonly random: () => number;
-  }) {
-    this.#open = options.open;
-    this.#limits = options.limits;
-    this.#random = options.random;
+  constructor(options: DialerOptions) {
+    this.#options = options;
   }
 
   start(): void {
@@ -69,7 +66,7 @@ export class PeerDialer {
   }
 
   #dial(): void {
-    this.#state = { type: 'dialling', cancel: this.#open((result) => this.#settle(result)) };
+    this.#state = { type: 'dialling', cancel: this.#options.open((result) => this.#settle(result)) };
   }
 
   #settle(result: DialResult): void {
@@ -84,9 +81,9 @@ export class PeerDialer {
   }
 
   #wait(): void {
-    const { redialMinMs, redialMaxMs } = this.#limits;
-    const maxDelayMs = Math.min(redialMaxMs, redialMinMs * 2 ** this.#failures);
-    const delayMs = (maxDelayMs / 2) * (1 + this.#random());
+    const { limits, random = Math.random } = this.#options;
+    const maxDelayMs = Math.min(limits.redialMaxMs, limits.redialMinMs * 2 ** this.#failures);
+    const delayMs = (maxDelayMs / 2) * (1 + random());
     this.#state = { type: 'waiting', timer: setTimeout(() => this.#dial(), delayMs) };
   }
 }

@@ -31,7 +31,7 @@ export abstract class LinkRouting {
   protected abstract dropped(node: NodeId): void;
 
   send(messages: readonly Message[]): void {
-    for (const [to, batch] of groupByReceiver(messages)) {
+    for (const [to, batch] of Map.groupBy(messages, ({ to }) => to)) {
       // Undefined if there is no link, so that all messages are lost.
       const droppedCount = this.linkTo(to)?.sendMessages(batch);
       // A loss is reported later, because the caller is inside the consensus loop, and the report goes to that loop too.
@@ -77,14 +77,4 @@ export abstract class LinkRouting {
 
 function noLink(node: NodeId): string {
   return `there is no connection to node ${node}`;
-}
-
-function groupByReceiver(messages: readonly Message[]): Map<NodeId, Message[]> {
-  const groups = new Map<NodeId, Message[]>();
-  for (const message of messages) {
-    const group = groups.get(message.to);
-    if (group) group.push(message);
-    else groups.set(message.to, [message]);
-  }
-  return groups;
 }

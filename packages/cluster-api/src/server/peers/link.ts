@@ -72,6 +72,7 @@ export class PeerLink {
   /** Number of the peer's status calls and peer queries in progress. */
   #queriesBeingAnswered = 0;
   #isClosed = false;
+  /** The first reason is kept, because later ones are its effects. */
   #closeReason: string | null = null;
   #closeTimer: NodeJS.Timeout | null = null;
   #retireTimer: NodeJS.Timeout | null = null;
@@ -100,7 +101,9 @@ export class PeerLink {
       socket.setNoDelay(true);
       socket.setTimeout(0);
     }
-    socket.on('error', (error) => this.#noteCloseReason(error.message));
+    socket.on('error', (error) => {
+      this.#closeReason ??= error.message;
+    });
     socket.on('close', () => this.#finish());
     // The server's sockets allow half-open connections, so close this side when the peer has closed its side.
     socket.on('end', () => this.end('the peer closed the connection'));
@@ -224,20 +227,15 @@ export class PeerLink {
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
   end(reason: string): void {
     if (this.#isClosed || this.#closeTimer) return;
-    this.#noteCloseReason(reason);
+    this.#closeReason ??= reason;
     this.#closeTimer = setTimeout(() => this.destroy(reason), this.#options.limits.closeTimeoutMs);
     this.#frames.end();
   }
 
   destroy(reason: string): void {
-    this.#noteCloseReason(reason);
+    this.#closeReason ??= reason;
     this.#socket.destroy();
     this.#finish();
-  }
-
-  /** Records why the link closes. Keeps the first reason, because later ones are its effects. */
-  #noteCloseReason(reason: string): void {
-    this.#closeReason ??= reason;
   }
 
   #finish(): void {

@@ -69,7 +69,7 @@ export class PeerListener {
     const decision = this.#decide(request, socket);
     switch (decision.type) {
       case 'accepted':
-        socket.write(answerHead('101 Switching Protocols', this.#upgradeHeaders(decision)));
+        socket.write(answerHead(101, this.#upgradeHeaders(decision)));
         onOpened(decision.peer, {
           socket,
           head,
@@ -79,10 +79,10 @@ export class PeerListener {
         });
         return;
       case 'identify':
-        this.#answer(socket, '200 OK', decision.sign(identityHeaders(handlers.identity())));
+        this.#answer(socket, 200, decision.sign(identityHeaders(handlers.identity())));
         return;
       case 'challenge':
-        this.#answer(socket, STATUS[401], { [CHALLENGE]: decision.challenge });
+        this.#answer(socket, 401, { [CHALLENGE]: decision.challenge });
         return;
       case 'refused': {
         const { node, status, reason, headers, isOtherCluster } = decision;
@@ -94,7 +94,8 @@ export class PeerListener {
           reason,
           ...(isOtherCluster && { isOtherCluster }),
         });
-        this.#answer(socket, STATUS[status], { ...this.#refusalHeaders(status), ...headers }, reason);
+        const offer = status === 426 && { Upgrade: protocolOffer(this.#options.protocols) };
+        this.#answer(socket, status, { ...offer, ...headers }, reason);
         return;
       }
     }
@@ -123,12 +124,8 @@ export class PeerListener {
     return { Connection: 'Upgrade', ...sign({ Upgrade: protocolName(protocol), ...identity }) };
   }
 
-  #refusalHeaders(status: Refusal['status']): Record<string, string> {
-    return status === 426 ? { Upgrade: protocolOffer(this.#options.protocols) } : {};
-  }
-
   /** Sends a complete response and closes the connection. After `closeTimeoutMs` it is destroyed. */
-  #answer(socket: Duplex, status: string, headers: Record<string, string>, text = ''): void {
+  #answer(socket: Duplex, status: number, headers: Record<string, string>, text = ''): void {
     const body = text === '' ? '' : `${text}\n`;
     const head = answerHead(status, {
       ...headers,
@@ -149,14 +146,6 @@ export class PeerListener {
     socket.end(head + body);
   }
 }
-
-const STATUS: Readonly<Record<Refusal['status'], string>> = {
-  400: '400 Bad Request',
-  401: '401 Unauthorized',
-  409: '409 Conflict',
-  426: '426 Upgrade Required',
-  503: '503 Service Unavailable',
-};
 
 const NOT_RUNNING: Refusal = {
   type: 'refused',

@@ -1,18 +1,10 @@
-import type { LogId, NodeId, NodeRecord } from '@metad/raft-core';
 import { type DialOptions, type DialOutcome, dial } from './dial.ts';
 import type { LinkSecurity } from './handshake/cluster-credentials.ts';
 import type { ClusterToken } from './handshake/cluster-token.ts';
-import { checkAnswer, type DialPurpose, dialHeaders } from './handshake/handshake.ts';
+import { checkAnswer, type DialPurpose, dialHeaders, type ExpectedPeer } from './handshake/handshake.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import type { IdentifyOutcome, PeerHandlers } from './transport.ts';
 import type { ProtocolRange } from './wire/protocol.ts';
-
-export interface DialledMember {
-  readonly node: NodeId;
-  readonly record: NodeRecord;
-  /** The log id of the membership that contains the record. */
-  readonly membership: LogId;
-}
 
 export interface MemberDialsOptions {
   readonly handlers: Pick<PeerHandlers, 'identity' | 'admit'>;
@@ -39,25 +31,17 @@ export class MemberDials {
    * dial first. `member` is called again when a node has responded, as the membership may have changed by then.
    */
   dial(
-    member: () => DialledMember,
+    member: () => ExpectedPeer,
     settle: (outcome: Exclude<DialOutcome, { type: 'identified' }>) => void,
   ): () => void {
     const dialled = member();
     const { timeoutMs } = this.#options;
     const options = this.#dialOptions(dialled.record.addr, { type: 'link', ...dialled }, timeoutMs);
     return dial(options, (outcome) => {
-      if (outcome.type === 'identified') {
-        settle({
-          type: 'failed',
-          reason: 'the node responded with its identity, but did not open a peer connection',
-        });
-        return;
-      }
-      const admission = outcome.type === 'opened' ? this.#admit(outcome.peer, member()) : null;
-      if (outcome.type !== 'opened' || admission === null || admission.type === 'admitted') {
-        settle(outcome);
-        return;
-      }
+      if (outcome.type === 'identified') return settle(NOT_OPENED);
+      if (outcome.type !== 'opened') return settle(outcome);
+      const admission = this.#admit(outcome.peer, member());
+      if (admission.type === 'admitted') return settle(outcome);
       outcome.socket.destroy();
       settle(admission);
     });
@@ -99,7 +83,7 @@ export class MemberDials {
     };
   }
 
-  #admit(found: PeerIdentity, member: DialledMember): Admission {
+  #admit(found: PeerIdentity, member: ExpectedPeer): Admission {
     const mismatch = checkAnswer(found, member);
     return mismatch === null
       ? this.#options.handlers.admit(found, 'dialled')
@@ -107,6 +91,10 @@ export class MemberDials {
   }
 }
 
+const NOT_OPENED = {
+  type: 'failed',
+  reason: 'the node responded with its identity, but did not open a peer connection',
+} as const;
 const STOPPING: IdentifyOutcome = { type: 'failed', reason: 'this node is stopping' };
 
 function toIdentifyOutcome(addr: string, outcome: DialOutcome): IdentifyOutcome {

@@ -7,7 +7,7 @@ import { type DialResult, PeerDialer } from './dialer.ts';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import { type LinkSecurity, PLAIN_LINKS } from './handshake/cluster-credentials.ts';
 import type { ClusterToken } from './handshake/cluster-token.ts';
-import { checkDuplicateProcess, isExpectedInstance } from './handshake/handshake.ts';
+import { checkDuplicateProcess, type ExpectedPeer, isExpectedInstance } from './handshake/handshake.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.ts';
@@ -15,7 +15,7 @@ import { PeerLink } from './link.ts';
 import { type LearnerAcceptor, LinkRouting } from './link-routing.ts';
 import { LinkTrust, mayRenew } from './link-trust.ts';
 import { type AcceptedConnection, PeerListener } from './listener.ts';
-import { type DialledMember, MemberDials } from './member-dials.ts';
+import { MemberDials } from './member-dials.ts';
 import type { IdentifyOutcome, PeerHandlers, PeerTransport } from './transport.ts';
 import type { DigestMark } from './wire/frame.ts';
 import { type ProtocolRange, SUPPORTED_PROTOCOLS } from './wire/protocol.ts';
@@ -33,8 +33,6 @@ export interface TcpTransportOptions {
   readonly protocols?: ProtocolRange;
   /** For the log and the metrics. Must not throw. */
   readonly onEvent?: (event: PeerEvent) => void;
-  /** Returns a random number in [0, 1), for the pauses between dials. */
-  readonly random?: () => number;
   /**
    * Returns the address to dial for a member whose recorded address is `recorded`. Called before each dial. Default:
    * `recorded`.
@@ -79,7 +77,6 @@ class Transport extends LinkRouting implements TcpTransport {
   readonly #handlers: PeerHandlers;
   readonly #limits: PeerLimits;
   readonly #onEvent: (event: PeerEvent) => void;
-  readonly #random: () => number;
   readonly #locate: (node: NodeId, recorded: string) => string;
   readonly #listener: PeerListener;
   readonly #dials: MemberDials;
@@ -100,17 +97,11 @@ class Transport extends LinkRouting implements TcpTransport {
     this.#handlers = options.handlers;
     this.#limits = { ...DEFAULT_PEER_LIMITS, ...options.limits };
     this.#onEvent = options.onEvent ?? ((): void => undefined);
-    this.#random = options.random ?? Math.random;
     this.#locate = options.locate ?? ((_node, recorded) => recorded);
-    const { token, security = PLAIN_LINKS, protocols = SUPPORTED_PROTOCOLS } = options;
+    const { handlers, token, security = PLAIN_LINKS, protocols = SUPPORTED_PROTOCOLS } = options;
+    const timeoutMs = this.#limits.dialTimeoutMs;
     this.#trust = new LinkTrust(token, security);
-    this.#dials = new MemberDials({
-      handlers: options.handlers,
-      token,
-      security,
-      protocols,
-      timeoutMs: this.#limits.dialTimeoutMs,
-    });
+    this.#dials = new MemberDials({ handlers, token, security, protocols, timeoutMs });
     this.#listener = new PeerListener({
       handlers: { identity: (to) => this.#handlers.identity(to), admit: (peer) => this.#admitDialler(peer) },
       token,
@@ -258,7 +249,7 @@ class Transport extends LinkRouting implements TcpTransport {
     }
     if (!hasNewAddress) return;
     peer.dialer?.stop();
-    peer.dialer = this.#createDialer(peer);
+    peer.dialer = new PeerDialer({ limits: this.#limits, open: (settle) => this.#dial(peer, settle) });
     const { dialled } = peer.links;
     if (dialled) {
       this.#detach(peer, dialled);
@@ -292,14 +283,6 @@ class Transport extends LinkRouting implements TcpTransport {
     this.#peers.delete(peer.node);
   }
 
-  #createDialer(peer: Peer): PeerDialer {
-    return new PeerDialer({
-      limits: this.#limits,
-      random: this.#random,
-      open: (settle) => this.#dial(peer, settle),
-    });
-  }
-
   #dial(peer: Peer, settle: (result: DialResult) => void): () => void {
     const member = () => this.#dialledMember(peer);
     const { addr } = member().record;
@@ -309,7 +292,7 @@ class Transport extends LinkRouting implements TcpTransport {
     );
   }
 
-  #dialledMember({ node, record }: Peer): DialledMember {
+  #dialledMember({ node, record }: Peer): ExpectedPeer {
     assert(record !== null, 'only members are dialled');
     const addr = this.#locate(node, record.addr);
     return { node, record: { ...record, addr }, membership: this.#membership };
@@ -326,7 +309,7 @@ class Transport extends LinkRouting implements TcpTransport {
       // Must come first: opening the link processes data that has already arrived, which may close the link again.
       settle('linked');
       this.#closeOtherRun(peer, outcome.peer);
-      this.#open({ peer, identity: outcome.peer, direction: 'dialled', connection: { ...outcome, remote } });
+      this.#open(peer, outcome.peer, 'dialled', { ...outcome, remote });
       return;
     }
     const { type, reason } = outcome;
@@ -367,17 +350,11 @@ class Transport extends LinkRouting implements TcpTransport {
     if (older && !(older.peer.run === identity.run && mayRenew(connection.proof, older.proof)))
       older.destroy('the peer has opened a newer connection');
     peer.latestAcceptedProof = connection.proof;
-    this.#open({ peer, identity, direction: 'accepted', connection });
+    this.#open(peer, identity, 'accepted', connection);
     peer.dialer?.wake();
   }
 
-  #open(opening: {
-    readonly peer: Peer;
-    readonly identity: PeerIdentity;
-    readonly direction: LinkDirection;
-    readonly connection: AcceptedConnection;
-  }): void {
-    const { peer, identity, direction, connection } = opening;
+  #open(peer: Peer, identity: PeerIdentity, direction: LinkDirection, connection: AcceptedConnection): void {
     const { remote, protocol } = connection;
     const link = new PeerLink({
       socket: connection.socket,

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Silence } from '@metad/metad-api/client';
+import { isTooOld } from '@metad/metad-api/internal/releases';
 import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { Node } from '../../node/consensus/node.ts';
@@ -10,7 +11,7 @@ import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts'
 import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
 import { printable, TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { isReleaseTooOld, UPGRADE_STEP } from '../../peers/wire/protocol.ts';
+import { UPGRADE_STEP } from '../../peers/wire/protocol.ts';
 import { readLearnerStatus } from './learner-status.ts';
 import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
@@ -150,7 +151,7 @@ async function readStatus(
         detail: `its address returned HTTP ${answer.statusCode} without a valid node status`,
       };
     // Such a member has no links, and its status is missing fields that clients rely on.
-    if (typeof status.release !== 'string' || isReleaseTooOld(status.release))
+    if (typeof status.release !== 'string' || isTooOld(status.release))
       return { cause: 'failed', detail: `its release is too old for this cluster: ${UPGRADE_STEP}` };
     return { status };
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { IncomingHttpHeaders } from 'node:http';
+import { type IncomingHttpHeaders, STATUS_CODES } from 'node:http';
 import { compareLogId, type LogId, type NodeId, type NodeRecord } from '@metad/raft-core';
 import { readNodeAddress } from '../../../common/values/address.ts';
 import {
@@ -176,9 +176,9 @@ export function readRefusal(headers: IncomingHttpHeaders): Omit<RefusedPeer, 'ty
   return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
 }
 
-export function answerHead(status: string, headers: Record<string, string>): string {
+export function answerHead(status: number, headers: Record<string, string>): string {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
-  return `HTTP/1.1 ${status}\r\n${lines.join('')}\r\n`;
+  return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`;
 }
 
 /** Shortens text from another process to one line that is safe to log. */

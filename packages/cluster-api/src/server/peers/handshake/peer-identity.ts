@@ -108,12 +108,7 @@ export function readIdentity(headers: IncomingHttpHeaders): PeerIdentity | null 
   const founding = decodeFoundingView(headers[FOUNDING]);
   const remembers = readPeerDiskText(headers[REMEMBERS]);
   const key = KEY.safeParse(headers[PUBLIC_KEY]).data;
-  return {
-    ...identity,
-    ...(key === undefined ? {} : { key }),
-    ...(founding === null ? {} : { founding }),
-    ...(remembers === null ? {} : { remembers }),
-  };
+  return { ...identity, ...(key && { key }), ...(founding && { founding }), ...(remembers && { remembers }) };
 }
 
 export function readNode(value: string | string[] | undefined): NodeId | null {

@@ -86,15 +86,13 @@ export async function acceptEncrypted(
 ): Promise<EncryptedConnection> {
   const protocol = chooseProtocol(headers.upgrade, SUPPORTED_PROTOCOLS);
   if (protocol === null) {
-    decline(plain, '426 Upgrade Required');
+    decline(plain, 426);
     throw new Error(
       explainOldOffer(headers.upgrade, SUPPORTED_PROTOCOLS) ??
         'the learner supports none of the peer protocols of this release',
     );
   }
-  plain.write(
-    answerHead('101 Switching Protocols', { Connection: 'Upgrade', Upgrade: protocolName(protocol) }),
-  );
+  plain.write(answerHead(101, { Connection: 'Upgrade', Upgrade: protocolName(protocol) }));
   context ??= tls().createSecureContext({ minVersion: 'TLSv1.3' });
   const options = { isServer: true, secureContext: context, pskCallback: () => WELL_KNOWN_KEY.key };
   const socket = new (tls().TLSSocket)(plain, options);
@@ -102,7 +100,7 @@ export async function acceptEncrypted(
   return { socket, protocol };
 }
 
-export function decline(plain: Duplex, status: string): void {
+export function decline(plain: Duplex, status: number): void {
   plain.end(answerHead(status, { Connection: 'close', 'Content-Length': '0' }), () => plain.destroy());
 }
 

@@ -119,7 +119,7 @@ export class LearnerLinks implements LearnerAcceptor {
     const address = remote.replace(/:\d+$/, '').replace(/^\[::ffff:(.*)\]$/, '$1');
     const { key } = this.#options;
     if (key === null || this.#pings === null || !this.#hasCapacityFor(address)) {
-      decline(socket, '503 Service Unavailable');
+      decline(socket, 503);
       return;
     }
     const timer = setTimeout(() => socket.destroy(), HANDSHAKE_TIMEOUT_MS);

@@ -86,11 +86,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       this.#dialers.delete(addr);
     }
     for (const addr of wanted) {
-      const dialer = new PeerDialer({
-        limits: LIMITS,
-        random: Math.random,
-        open: (settle) => this.#dial(addr, settle),
-      });
+      const dialer = new PeerDialer({ limits: LIMITS, open: (settle) => this.#dial(addr, settle) });
       this.#dialers.set(addr, dialer);
       dialer.start();
     }

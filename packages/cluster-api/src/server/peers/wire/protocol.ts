@@ -1,3 +1,4 @@
+import { OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 
 /**
@@ -21,20 +22,8 @@ export const PEER_PROTOCOL_VERSION = 5;
  */
 export const SUPPORTED_PROTOCOLS: ProtocolRange = { oldest: 5, newest: PEER_PROTOCOL_VERSION };
 
-/** The first release that supports `SUPPORTED_PROTOCOLS.oldest`. */
-const OLDEST_RELEASE = '0.10.0';
-
 /** What an operator must do about a node whose release is older than `OLDEST_RELEASE`. */
 export const UPGRADE_STEP = `upgrade it to ${OLDEST_RELEASE} first, or stop all nodes and start them with release ${PACKAGE_VERSION}`;
-
-/** Whether a node of this release, such as `1.2.3`, has no peer protocol in common with this node because it is too old. */
-export function isReleaseTooOld(release: string): boolean {
-  const rankOf = (version: string): number => {
-    const [major = 0, minor = 0] = version.split('.').map(Number);
-    return major * 1000 + minor;
-  };
-  return rankOf(release) < rankOf(OLDEST_RELEASE);
-}
 
 /**
  * Returns the reason for refusing a peer whose Upgrade header offers only versions that are too old, or else null. Both

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { readUserBytes } from '../../../common/files/user-file.ts';
-import { type CommandError, usageError } from '../framework/command-error.ts';
+import { usageError } from '../framework/command-error.ts';
 import { proxyFor, type S3Proxy } from './s3-proxy.ts';
 
 export interface S3Settings {
@@ -40,12 +40,12 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
   const accessKeyId = readVariable(env, 'AWS_ACCESS_KEY_ID');
   const secretAccessKey = readVariable(env, 'AWS_SECRET_ACCESS_KEY');
   if (accessKeyId === undefined || secretAccessKey === undefined)
-    throw invalid(
+    throw usageError(
       'a bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; AWS profiles and instance roles are not used',
     );
   const region = readVariable(env, 'AWS_REGION') ?? readVariable(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
   if (!/^[\w-]{1,64}$/.test(region))
-    throw invalid(`AWS_REGION: expected a name such as eu-central-1, not ${JSON.stringify(region)}`);
+    throw usageError(`AWS_REGION: expected a name such as eu-central-1, not ${JSON.stringify(region)}`);
   const sessionToken = readVariable(env, 'AWS_SESSION_TOKEN');
   const endpoint = readEndpoint(env);
   const base = baseOf(bucket, endpoint, region, env);
@@ -70,7 +70,7 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
 function readVariable(env: NodeJS.ProcessEnv, name: string): string | undefined {
   const value = env[name]?.trim() || undefined;
   if (value === undefined || /^[!-~]{1,8192}$/.test(value)) return value;
-  throw invalid(`${name}: expected up to 8192 visible ASCII characters without spaces`);
+  throw usageError(`${name}: expected up to 8192 visible ASCII characters without spaces`);
 }
 
 /** No AWS tool has variables for this, so the names follow `AWS_S3_ADDRESSING_STYLE`. */
@@ -79,9 +79,9 @@ function readEncryption(env: NodeJS.ProcessEnv): S3Settings['encryption'] {
   const method = readVariable(env, 'AWS_S3_SSE') ?? (key && 'aws:kms');
   if (method === undefined) return {};
   if (!['AES256', 'aws:kms', 'aws:kms:dsse'].includes(method))
-    throw invalid('AWS_S3_SSE: expected AES256, aws:kms or aws:kms:dsse');
+    throw usageError('AWS_S3_SSE: expected AES256, aws:kms or aws:kms:dsse');
   if (key === undefined) return { [ENCRYPTION_HEADER]: method };
-  if (method === 'AES256') throw invalid('AWS_S3_SSE_KMS_KEY_ID needs AWS_S3_SSE=aws:kms, not AES256');
+  if (method === 'AES256') throw usageError('AWS_S3_SSE_KMS_KEY_ID needs AWS_S3_SSE=aws:kms, not AES256');
   return { [ENCRYPTION_HEADER]: method, [`${ENCRYPTION_HEADER}-aws-kms-key-id`]: key };
 }
 
@@ -90,13 +90,13 @@ function readEndpoint(env: NodeJS.ProcessEnv): URL | undefined {
   const given = readVariable(env, 'AWS_ENDPOINT_URL_S3') ?? readVariable(env, 'AWS_ENDPOINT_URL');
   // An empty variable is probably a mistake in a template. It must not send the backup to Amazon.
   if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
-    throw invalid(
+    throw usageError(
       'AWS_ENDPOINT_URL is empty; set it to the URL of the S3 server, or unset it to use Amazon S3',
     );
   if (given === undefined) return undefined;
   const url = URL.parse(given);
   if (url === null || !/^https?:$/.test(url.protocol) || url.username || url.password || url.search)
-    throw invalid('AWS_ENDPOINT_URL: expected https://HOST or http://HOST, with an optional port');
+    throw usageError('AWS_ENDPOINT_URL: expected https://HOST or http://HOST, with an optional port');
   return url;
 }
 
@@ -109,14 +109,10 @@ function baseOf(bucket: string, given: URL | undefined, region: string, env: Nod
   const style = readVariable(env, 'AWS_S3_ADDRESSING_STYLE') ?? usual;
   if (style === 'path') return `${url.origin}${root}${bucket}/`;
   if (style !== 'virtual')
-    throw invalid(`AWS_S3_ADDRESSING_STYLE: expected path or virtual, not ${JSON.stringify(style)}`);
+    throw usageError(`AWS_S3_ADDRESSING_STYLE: expected path or virtual, not ${JSON.stringify(style)}`);
   if (isIP(url.hostname.replace(/^\[|\]$/g, '')) !== 0)
-    throw invalid(
+    throw usageError(
       'AWS_S3_ADDRESSING_STYLE: virtual needs a host name in AWS_ENDPOINT_URL, not an IP address',
     );
   return `${url.protocol}//${bucket}.${url.host}${root}`;
-}
-
-function invalid(message: string): CommandError {
-  return usageError(message);
 }
