@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
+import { type Problem, unavailable } from '@metad/metad-api/internal';
 import { DamagedStateError } from '../../node/integrity/data-checks.ts';
 import type { Confirm } from '../../node/snapshots/builds.ts';
 
@@ -11,19 +12,14 @@ export interface OpenBackup {
   readonly body: ReadableStream<Uint8Array>;
 }
 
-export type BackupOutcome =
-  | { readonly type: 'open'; readonly backup: OpenBackup }
-  /** Another backup is being written or read. */
-  | { readonly type: 'busy' }
-  /** This node has no state yet. */
-  | { readonly type: 'empty' }
-  /** The disk does not have enough free space for a copy of the state. */
-  | { readonly type: 'noRoom'; readonly message: string }
-  /** The client has closed its connection, or the node stops. */
-  | { readonly type: 'aborted'; readonly message: string }
-  /** This node's state is damaged: it is corrupt, or its rows differ from those of a quorum. */
-  | { readonly type: 'damaged'; readonly message: string }
-  | { readonly type: 'failed'; readonly message: string };
+const BUSY_CAUSE = 'another backup of this node is in progress';
+const BUSY: Problem = {
+  ...unavailable(`${BUSY_CAUSE}: try again later`),
+  details: { cause: BUSY_CAUSE, remedy: 'waitForBackup' },
+};
+const EMPTY = unavailable(
+  'this node has nothing to back up: it is still waiting to be added to a cluster, or to receive its first data',
+);
 
 type BackupSource = Pick<Store, 'writeBackup'> & {
   readonly state: Pick<Store['state'], 'applied' | 'bytes'>;
@@ -61,11 +57,11 @@ export class Backups {
   }
 
   /** Copies the state of this node. */
-  async open(signal: AbortSignal): Promise<BackupOutcome> {
-    if (this.#isBusy) return { type: 'busy' };
-    if (this.#store.state.applied.index === 0) return { type: 'empty' };
+  async open(signal: AbortSignal): Promise<OpenBackup | Problem> {
+    if (this.#isBusy) return BUSY;
+    if (this.#store.state.applied.index === 0) return EMPTY;
     const shortage = this.#describeShortage();
-    if (shortage !== null) return { type: 'noRoom', message: shortage };
+    if (shortage !== null) return { reason: 'noRoom', message: shortage };
     this.#isBusy = true;
     let isHandedOver = false;
     const abortOrStop = AbortSignal.any([signal, this.#closing.signal]);
@@ -73,16 +69,15 @@ export class Backups {
       const manifest = await this.#store.writeBackup(this.#file, abortOrStop, await this.#confirm());
       const handle = await this.#takeFile();
       isHandedOver = true;
-      return { type: 'open', backup: { manifest, body: this.#stream(handle) } };
+      return { manifest, body: this.#stream(handle) };
     } catch (error) {
-      if (error instanceof DamagedStateError) return { type: 'damaged', message: error.message };
+      if (error instanceof DamagedStateError) return unavailable(error.message);
       if (abortOrStop.aborted)
-        return {
-          type: 'aborted',
-          message: `the backup was aborted because ${this.#whyStopped}: take the backup from another node`,
-        };
+        return unavailable(
+          `the backup was aborted because ${this.#whyStopped}: take the backup from another node`,
+        );
       if (!(error instanceof StoreError)) throw error;
-      return { type: 'failed', message: error.message };
+      return { reason: 'internal', message: error.message };
     } finally {
       if (!isHandedOver) {
         await rm(this.#file, { force: true });

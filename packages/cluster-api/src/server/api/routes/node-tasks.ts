@@ -135,33 +135,13 @@ async function shrink(deps: NodeTaskDeps): Promise<Result> {
 
 async function backup({ backups }: NodeTaskDeps, signal: AbortSignal): Promise<Result> {
   const outcome = await backups.open(signal);
-  switch (outcome.type) {
-    case 'open': {
-      const { manifest, body } = outcome.backup;
-      const headers = {
-        'Content-Type': BACKUP_TYPE,
-        'Content-Length': String(manifest.bytes),
-        'Content-Disposition': `attachment; filename="metad-${manifest.version}.backup"`,
-        'X-Metad-Version': String(manifest.version),
-      };
-      return { headers, stream: body };
-    }
-    case 'busy': {
-      const cause = 'another backup of this node is in progress';
-      return { ...unavailable(`${cause}: try again later`), details: { cause, remedy: 'waitForBackup' } };
-    }
-    case 'empty':
-      return unavailable(
-        'this node has nothing to back up: it is still waiting to be added to a cluster, or to receive its first data',
-      );
-    case 'aborted':
-    case 'damaged':
-      return unavailable(outcome.message);
-    case 'noRoom':
-      return { reason: 'noRoom', message: outcome.message };
-    case 'failed':
-      return { reason: 'internal', message: outcome.message };
-    default:
-      return unreachable(outcome);
-  }
+  if ('reason' in outcome) return outcome;
+  const { manifest, body } = outcome;
+  const headers = {
+    'Content-Type': BACKUP_TYPE,
+    'Content-Length': String(manifest.bytes),
+    'Content-Disposition': `attachment; filename="metad-${manifest.version}.backup"`,
+    'X-Metad-Version': String(manifest.version),
+  };
+  return { headers, stream: body };
 }

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Store } from '@metad/kv-store';
 import { verifyBackup } from '@metad/kv-store/internal';
+import type { Problem } from '@metad/metad-api/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../../test/wait-for.ts';
-import { type BackupOutcome, Backups, type OpenBackup } from '../../../../src/server/api/routes/backups.ts';
+import { Backups, type OpenBackup } from '../../../../src/server/api/routes/backups.ts';
 
 /** Free disk space beyond the reserve. */
 const SPARE_BYTES = 2 ** 30;
@@ -29,9 +30,12 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-function opened(outcome: BackupOutcome): OpenBackup {
-  if (outcome.type !== 'open') throw new Error(`no backup: ${JSON.stringify(outcome)}`);
-  return outcome.backup;
+const unavailable = (text: string) => ({ reason: 'unavailable', message: expect.stringContaining(text) });
+const BUSY = { ...unavailable('try again later'), details: { remedy: 'waitForBackup' } };
+
+function opened(outcome: OpenBackup | Problem): OpenBackup {
+  if ('reason' in outcome) throw new Error(`no backup: ${JSON.stringify(outcome)}`);
+  return outcome;
 }
 
 async function bytesOf(body: OpenBackup['body']): Promise<Buffer> {
@@ -52,18 +56,18 @@ test('the stream is a complete backup, and its file is deleted', async () => {
 
 test('a node without a state has no backup', async () => {
   const empty = Store.open(join(dir, 'empty'));
-  expect(await new Backups(empty, join(dir, 'empty'), () => SPARE_BYTES).open(never)).toEqual({
-    type: 'empty',
-  });
+  expect(await new Backups(empty, join(dir, 'empty'), () => SPARE_BYTES).open(never)).toMatchObject(
+    unavailable('nothing to back up'),
+  );
   empty.close();
 });
 
 test('the next backup is possible when the first one is read or cancelled', async () => {
   const [one, other] = await Promise.all([backups.open(never), backups.open(never)]);
-  expect(other).toEqual({ type: 'busy' });
+  expect(other).toMatchObject(BUSY);
   await bytesOf(opened(one).body);
   const next = opened(await backups.open(never));
-  expect(await backups.open(never)).toEqual({ type: 'busy' });
+  expect(await backups.open(never)).toMatchObject(BUSY);
   await next.body.cancel();
   await opened(await backups.open(never)).body.cancel();
 });
@@ -73,7 +77,7 @@ test('a client that reads nothing for a minute does not keep others from their b
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   await waitFor(() => expect(vi.getTimerCount()).toBe(1));
-  expect(await backups.open(never)).toEqual({ type: 'busy' });
+  expect(await backups.open(never)).toMatchObject(BUSY);
   await vi.advanceTimersByTimeAsync(60_000);
   vi.useRealTimers();
   await vi.waitFor(async () => opened(await backups.open(never)).body.cancel(), 30_000);
@@ -83,12 +87,12 @@ test('a backup is aborted when the client leaves, or when the node stops', async
   const client = new AbortController();
   const requested = backups.open(client.signal);
   client.abort();
-  expect(await requested).toMatchObject({ type: 'aborted' });
+  expect(await requested).toMatchObject(unavailable('aborted'));
   expect(copies()).toEqual([]);
   const open = backups.open(never);
   backups.stop();
-  expect(await open).toMatchObject({ type: 'aborted' });
-  expect(await backups.open(never)).toMatchObject({ type: 'aborted' });
+  expect(await open).toMatchObject(unavailable('aborted'));
+  expect(await backups.open(never)).toMatchObject(unavailable('aborted'));
 });
 
 test('a backup that fails has a message, and does not block the next one', async () => {
@@ -100,11 +104,11 @@ test('a backup that fails has a message, and does not block the next one', async
     () => SPARE_BYTES,
   );
   expect(await elsewhere.open(never)).toMatchObject({
-    type: 'failed',
+    reason: 'internal',
     message: expect.stringContaining('gone'),
   });
   expect(existsSync(stateFile)).toBe(true);
-  expect(await elsewhere.open(never)).toMatchObject({ type: 'failed' });
+  expect(await elsewhere.open(never)).toMatchObject({ reason: 'internal' });
 });
 
 test('a backup that needs the disk reserve is refused', async () => {
@@ -117,7 +121,7 @@ test('a backup that needs the disk reserve is refused', async () => {
     () => SPARE_BYTES,
   );
   expect(await full.open(never)).toMatchObject({
-    type: 'noRoom',
+    reason: 'noRoom',
     message: expect.stringContaining('free some space'),
   });
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { encodeCommand as encode, StateDatabase, Store, version, writeOf } from '@metad/kv-store';
 import { decodeCommand } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
-import { Transfers } from '@metad/metad-api/internal';
+import { type Problem, Transfers } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
@@ -12,7 +12,7 @@ import {
   settingOfToken,
   storedCredential,
 } from '../../../../../metad-api/src/core/credentials/credential.ts';
-import type { BackupOutcome } from '../../../../src/server/api/routes/backups.ts';
+import type { OpenBackup } from '../../../../src/server/api/routes/backups.ts';
 import { createClusterApp } from '../../../../src/server/api/routes/cluster-app.ts';
 import type { NodeStatus } from '../../../../src/server/api/routes/status-schema.ts';
 import { loadConfig } from '../../../../src/server/config/load-config.ts';
@@ -30,7 +30,7 @@ let caughtUp: boolean;
 let damage: string | null;
 let quarantine: string | null;
 let errors: unknown[];
-let backup: BackupOutcome;
+let backup: OpenBackup | Problem;
 
 /** Replaces the cluster: applies each command to a real state machine at once. */
 function execute(call: Call): Promise<CallOutcome> {
@@ -107,7 +107,7 @@ beforeEach(() => {
   damage = null;
   caughtUp = true;
   errors = [];
-  backup = { type: 'busy' };
+  backup = { reason: 'unavailable', message: 'another backup is in progress' };
 });
 
 afterEach(() => {
@@ -425,11 +425,9 @@ describe('/backup', () => {
   });
 
   test.each([
-    [{ type: 'busy' }, 503, 'try again later'],
-    [{ type: 'empty' }, 503, 'nothing to back up'],
-    [{ type: 'aborted', message: 'gone' }, 503, 'gone'],
-    [{ type: 'noRoom', message: 'full' }, 507, 'full'],
-    [{ type: 'failed', message: 'broken' }, 500, 'broken'],
+    [{ reason: 'unavailable', message: 'gone' }, 503, 'gone'],
+    [{ reason: 'noRoom', message: 'full' }, 507, 'full'],
+    [{ reason: 'internal', message: 'broken' }, 500, 'broken'],
   ] as const)('the outcome %j has its own status and message', async (outcome, status, reason) => {
     backup = outcome;
     const response = await app().request('/backup');
