@@ -1,6 +1,5 @@
 import type Database from 'better-sqlite3';
 import type { AccessMode } from '../commands/state-content.ts';
-import { type Version, version } from '../commands/version.ts';
 
 /** `address`: the clients that belong to a host. `unnamed`: the clients that have a mapping or rules, and no host. */
 export type ClientKind = 'address' | 'unnamed';
@@ -48,11 +47,6 @@ export class GrantTexts {
   has(client: string): boolean {
     return this.#statements.has.get({ client }) === 1;
   }
-
-  /** The last version that set the rules or a key of the client. */
-  setAt(client: string): Version {
-    return version(this.#statements.setAt.get({ client }) ?? 0);
-  }
 }
 
 function mappingOf(client: string): string {
@@ -88,12 +82,6 @@ function prepareStatements(db: Database.Database) {
     has: db
       .prepare<{ client: string }, 0 | 1>(
         `SELECT EXISTS (SELECT 1 FROM ${mappingOf(':client')}) OR EXISTS (SELECT 1 FROM rules WHERE host = :client)`,
-      )
-      .pluck(),
-    setAt: db
-      .prepare<{ client: string }, number | null>(
-        `SELECT max(version) FROM (
-           SELECT version FROM ${mappingOf(':client')} UNION ALL SELECT version FROM rules WHERE host = :client)`,
       )
       .pluck(),
   };

@@ -294,15 +294,8 @@ export class StateView {
     return this.#openAdditions().settings.all(prefix, `${prefix}\u{10ffff}`);
   }
 
-  /** All rule sets, in byte order of the clients. */
-  allRules(): (readonly [host: string, rules: readonly AccessRule[]])[] {
-    return this.#open()
-      .allRules.all()
-      .map(([host, rules]) => [host, decodeRules(rules)]);
-  }
-
   /**
-   * `allRules`, with only one rule set in memory. The view can't be used for anything else until the iteration ends.
+   * All rule sets, in byte order of the clients. The view can't be used for anything else until the iteration ends.
    * @internal
    */
   *eachRules(): Generator<readonly [host: string, rules: readonly AccessRule[]]> {

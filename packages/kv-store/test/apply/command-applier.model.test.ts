@@ -42,12 +42,10 @@ function valuesOf(view: StateView): Map<string, string> {
       .values(tree, { after: null, limit: 1000 })
       .map(([path, value]): [string, string] => [`${tree}:${path}`, value]),
   );
-  const rules = view
-    .allRules()
-    .map(([host, list]): [string, string] => [
-      `rules:${host}`,
-      JSON.stringify(list.map(({ path, mode }) => [path, mode])),
-    ]);
+  const rules = [...view.eachRules()].map(([host, list]): [string, string] => [
+    `rules:${host}`,
+    JSON.stringify(list.map(({ path, mode }) => [path, mode])),
+  ]);
   return new Map([...trees, ...rules]);
 }
 

@@ -148,7 +148,7 @@ describe('operations of one write that reverse each other', () => {
     const { state, reader } = openBoth();
     apply(state, writeOf(['/a', '/t', '/t/1', '/t/2'].map((path) => set(path))));
     const rows = () =>
-      reader.read((view) => [view.values('data', { after: null, limit: 9 }), view.allRules()]);
+      reader.read((view) => [view.values('data', { after: null, limit: 9 }), [...view.eachRules()]]);
     const before = rows();
     const { batch, results } = state.apply([bareEntry(2, writeOf(operations))]);
     expect([results, batch.changes]).toEqual([[{ type: 'applied', version: 1 }], []]);

@@ -161,7 +161,7 @@ export function dump(file: string) {
     data: view.values('data', { after: null, limit: 1e6 }),
     shown: view.leaves('data', '/'),
     mapping: view.values('mapping', { after: null, limit: 1e6 }),
-    rules: view.allRules(),
+    rules: [...view.eachRules()],
     history: view.history({ before: null, limit: 1e6 }),
   }));
   return { ...seen, tables: dumpTables(file) };

@@ -38,7 +38,7 @@ test('any commands have the same result as in a simple model: values, leaves, ch
           expect(view.leaves(tree, path)).toEqual(naive.leaves(tree, path));
           expect(view.value(tree, path)).toBe(naive.trees[tree].get(path));
         }
-        expect(new Map(view.allRules())).toEqual(naive.rules);
+        expect(new Map(view.eachRules())).toEqual(naive.rules);
       });
     }),
     { numRuns: isLong ? 600 : 37 },
