@@ -103,38 +103,38 @@ export class Daemon {
       throw new TypeError('a NodeConfig has its tokens in the lists manageTokens and clusterTokens');
     refuseQuarantined(config.dataDir);
     const credentials = new ClusterCredentials(config);
-    const ports = await NodePorts.open({ config, credentials, onFault });
+    const ports = await NodePorts.open(config, credentials, onFault);
     let daemon: Daemon | null = null;
     try {
       await restoreIfAsked(config, options);
       const create = (isDiskFull: boolean) =>
-        new Daemon({
+        new Daemon(
           config,
           credentials,
           ports,
-          parts: createParts({ ...options, credentials, damage, isDiskFull }, ports),
-        });
+          createParts({ ...options, credentials, damage, isDiskFull }, ports),
+        );
       daemon = await new ReserveFile(config.dataDir).waitFor(create, options);
       options.onCreated?.(daemon);
       await daemon.#start();
       if (options.waitsUntilServing !== false) await daemon.#serveIfAlone();
       return daemon;
     } catch (error) {
-      await (daemon ? daemon.stop() : ports.close(0));
+      await (daemon ? daemon.stop() : ports.close());
       throw error;
     }
   }
 
-  private constructor(node: {
-    readonly config: NodeConfig;
-    readonly credentials: ClusterCredentials;
-    readonly parts: NodeParts;
-    readonly ports: NodePorts;
-  }) {
-    this.#config = node.config;
-    this.#credentials = node.credentials;
-    this.#parts = node.parts;
-    this.#ports = node.ports;
+  private constructor(
+    config: NodeConfig,
+    credentials: ClusterCredentials,
+    ports: NodePorts,
+    parts: NodeParts,
+  ) {
+    this.#config = config;
+    this.#credentials = credentials;
+    this.#ports = ports;
+    this.#parts = parts;
   }
 
   /** The port numbers in use. They differ from the settings where a setting has port 0. */
@@ -303,7 +303,7 @@ export class Daemon {
     const graceTicks = Math.ceil(CALLS_GRACE_MS / this.#config.heartbeatIntervalMs);
     // Writes that arrive until the ports are closed are still executed. The condition of `until` never holds, so it
     // only sets a time limit.
-    const httpClosed = this.#ports.closeHttp();
+    const httpClosed = this.#ports.http.stop();
     await Promise.race([httpClosed, node.until(() => false, graceTicks)]);
     tasks.untilCallsClose.stop();
     await parts.ownMembership?.leaveIfAsked();

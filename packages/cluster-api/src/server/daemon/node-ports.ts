@@ -34,15 +34,11 @@ export class NodePorts {
   #handlers: ClusterHandlers | null = null;
 
   /** Rejects with a ListenError when a port can't be opened; then the others are closed again. */
-  static async open({
-    config,
-    credentials,
-    onFault,
-  }: {
-    readonly config: NodeConfig;
-    readonly credentials: ClusterCredentials;
-    readonly onFault: (error: unknown) => void;
-  }): Promise<NodePorts> {
+  static async open(
+    config: NodeConfig,
+    credentials: ClusterCredentials,
+    onFault: (error: unknown) => void,
+  ): Promise<NodePorts> {
     let ports: NodePorts | null = null;
     const handlers = () => (ports === null ? null : ports.#handlers);
     const connections = new Connections(config.limits.connections.cluster);
@@ -64,10 +60,7 @@ export class NodePorts {
     const http = new HttpThreadHandle({ config, onFault });
     try {
       const { metadata, manage } = await http.listening();
-      ports = new NodePorts(
-        { cluster, http, connections },
-        { metadata, manage, cluster: cluster?.number ?? 0 },
-      );
+      ports = new NodePorts(cluster, http, connections, { metadata, manage, cluster: cluster?.number ?? 0 });
       return ports;
     } catch (error) {
       await Promise.all([http.stop(), cluster?.close(0)]);
@@ -76,12 +69,14 @@ export class NodePorts {
   }
 
   private constructor(
-    open: Pick<NodePorts, 'http' | 'connections'> & { readonly cluster: ServerPort | null },
+    cluster: ServerPort | null,
+    http: HttpThreadHandle,
+    connections: Connections,
     bound: BoundPorts,
   ) {
-    this.#cluster = open.cluster;
-    this.http = open.http;
-    this.connections = open.connections;
+    this.#cluster = cluster;
+    this.http = http;
+    this.connections = connections;
     this.bound = bound;
   }
 
@@ -102,13 +97,9 @@ export class NodePorts {
   }
 
   /** Closes all ports at the same time. */
-  async close(graceMs: number): Promise<void> {
-    await Promise.all([this.closeHttp(), this.closeCluster(graceMs)]);
-  }
-
-  /** Closes the metadata and the manage port. Resolves when all their requests are answered. */
-  closeHttp(): Promise<void> {
-    return this.http.stop();
+  /** Closes all ports after a failed start. */
+  async close(): Promise<void> {
+    await Promise.all([this.http.stop(), this.closeCluster(0)]);
   }
 
   /** Closes the cluster port. Open requests may take `graceMs` more. */

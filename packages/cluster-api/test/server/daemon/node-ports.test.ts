@@ -25,8 +25,7 @@ const fail = (error: unknown): never => {
   throw error;
 };
 
-const open = (config: NodeConfig) =>
-  NodePorts.open({ config, credentials: new ClusterCredentials(config), onFault: fail });
+const open = (config: NodeConfig) => NodePorts.open(config, new ClusterCredentials(config), fail);
 
 const ask = ({ metadata, manage, cluster }: BoundPorts) =>
   Promise.all(
@@ -39,7 +38,7 @@ const ask = ({ metadata, manage, cluster }: BoundPorts) =>
 
 test('until the node serves, the ports answer 503, and the metadata port refuses connections', async () => {
   const ports = await open(config());
-  onTestFinished(() => ports.close(0));
+  onTestFinished(() => ports.close());
   const refused = expect.objectContaining({ code: 'ECONNREFUSED' });
   const starting = [503, '1', 'this node is starting: try again in a moment\n'];
   expect(await ask(ports.bound)).toEqual([refused, starting, starting]);
