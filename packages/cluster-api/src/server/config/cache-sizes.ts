@@ -46,11 +46,7 @@ export interface CacheSizes {
 }
 
 /** Divides the setting `cache_size` between the caches of a node. */
-export function cacheSizes({
-  cacheBytes = defaultCacheBytes(),
-}: {
-  readonly cacheBytes?: number;
-}): CacheSizes {
+export function cacheSizes(cacheBytes = defaultCacheBytes()): CacheSizes {
   const part = (percent: number): number => Math.floor((cacheBytes * percent) / 100);
   return {
     answerBytes: part(65),

@@ -172,7 +172,7 @@ export function metadSettings({
   sharesBootBarriers = false,
   limits,
 }: NodeConfig): MetadSettings {
-  const caches = cacheSizes(limits);
+  const caches = cacheSizes(limits.cacheBytes);
   return {
     ...DEFAULT_METAD_SETTINGS,
     xff,

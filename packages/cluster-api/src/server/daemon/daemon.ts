@@ -212,7 +212,7 @@ export class Daemon {
   async #loadClusterApi(): Promise<void> {
     const { node, clusterApi } = this.#parts;
     await setTimeout(LOAD_DELAY_MS, undefined, { ref: false });
-    if (!node.isStopped) clusterApi.load();
+    if (!node.isStopped) await clusterApi.load();
   }
 
   #serveHttp(): Promise<void> {
@@ -341,7 +341,7 @@ function createParts(
 ): NodeParts {
   const { config, damage, isDiskFull, logger } = options;
   const store = Store.open(config.dataDir, {
-    cacheBytes: cacheSizes(config.limits).writerBytes,
+    cacheBytes: cacheSizes(config.limits.cacheBytes).writerBytes,
     repairs: config.autoRepair !== false,
     mayLoseLog: config.start.type === 'invited',
     isDiskFull,

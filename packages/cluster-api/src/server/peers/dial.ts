@@ -104,7 +104,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
     const request = sendRequest(connection, headers);
     request.on('upgrade', (response, socket, head) => {
       const proof = dialledProof(socket, connection.way, options.token);
-      finish(readUpgrade({ response, socket, head, proof }, options.protocols, isProvenBy));
+      finish(readUpgrade(response, { socket, head, proof }, options.protocols, isProvenBy));
     });
     request.on('response', (response) => readAnswer(response, options.protocols, isProvenBy, finish));
   };
@@ -153,15 +153,9 @@ function readChallenge(
 
 const MAX_ANSWER_BYTES = 4096;
 
-interface Upgraded {
-  readonly response: IncomingMessage;
-  readonly socket: Duplex;
-  readonly head: Buffer;
-  readonly proof: LinkProof;
-}
-
 function readUpgrade(
-  { response, socket, head, proof }: Upgraded,
+  response: IncomingMessage,
+  { socket, head, proof }: Pick<Extract<DialOutcome, { type: 'opened' }>, 'socket' | 'head' | 'proof'>,
   offered: ProtocolRange,
   isProvenBy: ProofCheck,
 ): DialOutcome {

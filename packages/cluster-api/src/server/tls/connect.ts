@@ -1,4 +1,3 @@
-import type { X509Certificate } from 'node:crypto';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
@@ -79,7 +78,8 @@ export function connect(
   else
     socket.once('secureConnect', () => {
       // A server that does not know the key can present a certificate instead.
-      const lacksKey = way.type === 'sharedKey' && presentedCertificate(socket) !== undefined;
+      const lacksKey =
+        way.type === 'sharedKey' && (socket as TLSSocket).getPeerX509Certificate() !== undefined;
       if (lacksKey) socket.destroy(new SharedKeyError());
       else finish({ socket, way, binding: bindingOf(socket) });
     });
@@ -97,10 +97,6 @@ export function connect(
     isSettled = true;
     giveUp();
   };
-}
-
-function presentedCertificate(socket: Socket): X509Certificate | undefined {
-  return (socket as TLSSocket).getPeerX509Certificate();
 }
 
 function connectTls(target: { readonly host: string; readonly port: number }, way: ClientTls): TLSSocket {

@@ -164,7 +164,11 @@ function findWriteFault(view: ClusterView): Fault | null {
       remedy: 'delete data, or raise max_state_size on all voters',
     };
   if (spareVoters(view, countsForWrites) >= 0) return null;
-  const full = checkMembers([FULL_DISK], view, members.filter(isVoter));
+  const full = checkMembers(
+    [FULL_DISK],
+    view,
+    members.filter((member) => member.isVoter),
+  );
   return full
     ? { ...full, fault: `too few voters have enough free space to accept writes: ${full.fault}` }
     : { fault: describeTolerance(view), remedy: obstacleRemedy(view) };
@@ -197,10 +201,6 @@ function findToleranceFault(view: ClusterView): Fault | null {
  */
 function isUnexplained({ damage, isConnected, role }: Member): boolean {
   return damage === null || (!isConnected && role !== 'quarantined');
-}
-
-function isVoter(member: Member): boolean {
-  return member.isVoter;
 }
 
 function bringBackRemedy(voters: readonly Member[]): string {

@@ -37,7 +37,8 @@ export class ClusterApi {
   readonly #parts: ClusterApiParts & Pick<ClusterParts, 'currentConfig'>;
   readonly #transfers: Transfers;
   readonly requests = new RequestMetrics('metad_cluster_http');
-  readonly #listener = new LazyListener(() => this.#open());
+  #listener: RequestListener | null = null;
+  #loading: Promise<RequestListener> | null = null;
   #config: NodeConfig;
 
   constructor(parts: ClusterApiParts) {
@@ -46,9 +47,10 @@ export class ClusterApi {
     this.#transfers = new Transfers({ maxReceivedBytes: parts.config.limits.maxUncommittedBytes });
   }
 
-  get handle(): RequestListener {
-    return this.#listener.handle;
-  }
+  readonly handle: RequestListener = (request, response) => {
+    if (this.#listener !== null) this.#listener(request, response);
+    else void this.load().then((listener) => listener(request, response));
+  };
 
   /**
    * Applies reloaded tokens and certificates, so that the status reports unprotected ports correctly. A port that has
@@ -67,9 +69,10 @@ export class ClusterApi {
     this.#config = { ...startConfig, manageTokens, clusterTokens, neutronSecrets, tls: { ...tls, ports } };
   }
 
-  /** Loads the routes now. Otherwise they are loaded by the first request. */
-  load(): void {
-    void this.#listener.load();
+  /** Loads the routes now. Otherwise they are loaded by the first request. If that fails, the process ends. */
+  load(): Promise<RequestListener> {
+    this.#loading ??= this.#open();
+    return this.#loading;
   }
 
   /** Adds gauges for the limits of the cluster port and their current usage. */
@@ -140,31 +143,7 @@ export class ClusterApi {
         dataChecks.comparisons.noteDoubt();
       },
     });
+    this.#listener = listener;
     return listener;
   }
-}
-
-/** A request listener whose code is loaded when it is first needed. */
-class LazyListener {
-  readonly #open: () => Promise<RequestListener>;
-  #listener: RequestListener | null = null;
-  #opening: Promise<RequestListener> | null = null;
-
-  /** `open` loads the code and creates the listener. It is called once. If it rejects, the process ends. */
-  constructor(open: () => Promise<RequestListener>) {
-    this.#open = open;
-  }
-
-  load(): Promise<RequestListener> {
-    this.#opening ??= this.#open().then((listener) => {
-      this.#listener = listener;
-      return listener;
-    });
-    return this.#opening;
-  }
-
-  readonly handle: RequestListener = (request, response) => {
-    if (this.#listener !== null) this.#listener(request, response);
-    else void this.load().then((listener) => listener(request, response));
-  };
 }

@@ -224,7 +224,7 @@ function serveNode(
   let openFile = stateFile;
   const report = (error: unknown) => post(faultOf(error, openFile));
   const state = StateDatabase.open(stateFile, {
-    cacheBytes: cacheSizes(config.limits).readerBytes,
+    cacheBytes: cacheSizes(config.limits.cacheBytes).readerBytes,
     turnMs: READ_TURN_MS,
   });
   const replica = new ChannelReplica({

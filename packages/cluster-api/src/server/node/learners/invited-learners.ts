@@ -66,11 +66,7 @@ export class InvitedLearners {
     const { node, state, identity } = options;
     this.#options = options;
     this.admissions = new Admissions({ ...options, patienceTicks: options.membershipPatienceTicks });
-    this.keeper = new VoterListKeeper({
-      ...options,
-      voterLists: options.voterLists,
-      clusterId: () => identity().cluster,
-    });
+    this.keeper = new VoterListKeeper({ ...options, clusterId: () => identity().cluster });
     this.links = new LearnerLinks({
       ...options,
       voterLists: () => options.voterLists.all,

@@ -176,14 +176,18 @@ export class FrameParser {
     let at = 0;
     while (at < chunk.length) {
       if (this.#body) {
-        at += this.#copyBody(this.#body, chunk, at);
+        const copied = chunk.copy(this.#body, this.#bodyFilled, at);
+        this.#bodyFilled += copied;
+        at += copied;
         if (this.#bodyFilled < this.#body.length) return;
         const body = this.#body;
         this.#reset();
         yield body;
         continue;
       }
-      at += this.#copyHeader(chunk, at);
+      const copied = chunk.copy(this.#header, this.#headerFilled, at);
+      this.#headerFilled += copied;
+      at += copied;
       if (this.#headerFilled < FRAME_HEADER_BYTES) return;
       const length = this.#bodyLength();
       if (chunk.length - at < length) {
@@ -194,18 +198,6 @@ export class FrameParser {
       yield chunk.subarray(at, at + length);
       at += length;
     }
-  }
-
-  #copyBody(body: Buffer, chunk: Buffer, at: number): number {
-    const copied = chunk.copy(body, this.#bodyFilled, at);
-    this.#bodyFilled += copied;
-    return copied;
-  }
-
-  #copyHeader(chunk: Buffer, at: number): number {
-    const copied = chunk.copy(this.#header, this.#headerFilled, at);
-    this.#headerFilled += copied;
-    return copied;
   }
 
   #bodyLength(): number {

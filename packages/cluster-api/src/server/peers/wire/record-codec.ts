@@ -4,7 +4,6 @@ import {
   assert,
   type Entry,
   type LogId,
-  type LogIndex,
   logIndex,
   type Membership,
   NO_NODE,
@@ -54,10 +53,11 @@ export const ENTRIES: Codec<readonly Entry[], AppendEntries> = {
     let last = append.previous;
     const entries = readList(reader, () => {
       reader.tuple(3);
+      if (last.index === Number.MAX_SAFE_INTEGER) malformed('an index is too large');
       const entry: Entry = {
         term: TERM.read(reader),
         leader: LEADER.read(reader),
-        index: nextSafeIndex(last),
+        index: nextIndex(last.index),
         payload: PAYLOAD.read(reader),
       };
       // Terms never decrease along a log (paper §5.3).
@@ -113,11 +113,6 @@ function readNodeRecord(reader: WireReader): NodeRecord {
   const { addr, ...others } = record;
   if (addr === undefined) throw new WireError('a node record is missing its addr');
   return { addr, ...others };
-}
-
-function nextSafeIndex(last: LogId): LogIndex {
-  if (last.index === Number.MAX_SAFE_INTEGER) throw new WireError('an index is too large');
-  return nextIndex(last.index);
 }
 
 /** Object keys are strings in msgpack. Only the canonical form of a number is accepted. */
