@@ -2,11 +2,22 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { versionOf } from '../harness/http.ts';
 import { NodeSet } from '../harness/node-set.ts';
 import { readExports } from './exports.ts';
 import { type DocumentedNames, keepDocumented, NAMES_FILE, readDocumentedNames } from './names.ts';
 import { RELEASES_FOLDER, ROOT, type StoredState } from './release.ts';
-import { AS_ADMIN, QUESTIONS, readAnswer, TOKEN_FLAGS, writeOnce, writeSample } from './sample-state.ts';
+import {
+  AS_ADMIN,
+  HISTORY,
+  manage,
+  QUESTIONS,
+  readAnswer,
+  TOKEN_FLAGS,
+  writeLease,
+  writeOnce,
+  writeSample,
+} from './sample-state.ts';
 import { findServed, readMetrics, readParameters, UNDESCRIBED_ROUTES } from './served.ts';
 
 const USAGE = `Runs a release, saves its stored data in test/compatibility/releases/VERSION, and replaces the list of documented
@@ -60,10 +71,13 @@ async function recordState(nodes: NodeSet, folder: string): Promise<StoredState>
   await startRelease(nodes);
   const node = nodes.node(1);
   const token = await writeSample(node);
-  const version = await writeOnce(node);
+  await writeOnce(node);
   const answers = await Promise.all(
     QUESTIONS.map(async (question) => [question, await readAnswer(node, question)]),
   );
+  const lease = await writeLease(node);
+  answers.push([HISTORY, await readAnswer(node, HISTORY)]);
+  const version = versionOf(await manage(node, 'GET', '/v1/data'));
   const backup = await fetch(`http://${node.addr}/backup`, { headers: AS_ADMIN });
   writeFileSync(join(folder, 'backup'), Buffer.from(await backup.arrayBuffer()));
   run('metadctl', 'verify', join(folder, 'backup'));
@@ -71,7 +85,7 @@ async function recordState(nodes: NodeSet, folder: string): Promise<StoredState>
   // This file only occupies space, with random bytes that don't compress.
   rmSync(join(node.dataDir, 'disk-reserve'), { force: true });
   renameSync(node.dataDir, join(folder, 'data'));
-  return { version, token, answers: Object.fromEntries(answers) };
+  return { version, token, lease, answers: Object.fromEntries(answers) };
 }
 
 async function recordNames(nodes: NodeSet, release: string): Promise<DocumentedNames> {

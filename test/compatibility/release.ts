@@ -11,6 +11,8 @@ export interface StoredState {
   readonly version: number;
   /** The token of a credential in the state, which opens nothing else. Null if the release has no credentials. */
   readonly token: string | null;
+  /** See `writeLease`. Apart from the history, the answers are from before the lease. */
+  readonly lease?: string | null;
   readonly answers: Answers;
 }
 

@@ -15,6 +15,7 @@ export const GUARDED_CLIENT = '10.0.0.2';
 /** The status and the body for each `WHO PATH`. `WHO` is `manage`, or a metadata client: `ADDRESS` or `ADDRESS@NETWORK`. */
 export type Answers = Readonly<Record<string, { readonly status: number; readonly body?: unknown }>>;
 
+export const HISTORY = 'manage /v1/history';
 export const QUESTIONS = [
   ...['data', 'mapping', 'rule', 'history'].map((name) => `manage /v1/${name}`),
   ...['/', '/self', '/nodes/web/secret'].map((path) => `${CLIENT} ${path}`),
@@ -234,6 +235,25 @@ export async function writeOnce({ ports }: Node): Promise<number> {
   return versionOf(
     done(await send({ port: ports.manage, method: 'PUT', path: '/v1/data/last', headers, body: '"1"' })),
   );
+}
+
+/** The path of the value that belongs to the lease of `writeLease`. */
+export const LEASED_VALUE = '/v1/data/leased';
+
+/**
+ * Acquires and renews a lease with a value. Returns the URL path that renews or releases it, or null if the release has no
+ * leases. It is not part of `writeSample`, because the rows of a state with a lease change all the time.
+ */
+export async function writeLease(node: Node): Promise<string | null> {
+  const reply = await manage(node, 'POST', '/v1/leases/sample', { ttl: 86_400, holder: 'Grüße' });
+  if (reply.status === 404) return null;
+  const { id, token } = json(done(reply)) as { id: string; token: number };
+  const headers = { ...AS_ADMIN, 'X-Metad-Lease': id };
+  for (const body of ['"replaced"', '"held"'])
+    done(await send({ port: node.ports.manage, method: 'PUT', path: LEASED_VALUE, headers, body }));
+  const path = `/v1/leases/sample?token=${token}`;
+  done(await manage(node, 'PUT', path));
+  return path;
 }
 
 export async function readAnswer(node: Node, question: string): Promise<Answers[string]> {

@@ -1,16 +1,16 @@
 import { execFileSync } from 'node:child_process';
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { verifyBackup } from '@metad/kv-store/internal';
+import { MIN_SKIP, verifyBackup } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { send, versionOf } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import type { Node } from '../harness/node-set.ts';
+import { waitUntil } from '../harness/wait-until.ts';
 import { readReleases } from './release.ts';
-import { type Answers, manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
+import { type Answers, HISTORY, LEASED_VALUE, manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
 
-const HISTORY = 'manage /v1/history';
 const CLIENTS = 'manage /v1/clients';
 /** The feature level that introduced consistency checks. */
 const COMPARISON_LEVEL = 6;
@@ -50,10 +50,16 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     const node = await cluster.add(1, ...TOKEN_FLAGS);
     renameSync(join(files, 'data'), node.dataDir);
     await cluster.start(1);
-    await expectContent(node);
     expect({ history: await readAnswer(node, HISTORY) }).toMatchObject({ history });
     expect(await acceptsCredential(node)).toBe(state.token !== null);
-    expect(versionOf(await manage(node, 'GET', '/v1/data'))).toBe(state.version);
+    // From level 10 on, a cluster that starts again skips versions.
+    const skipped = versionOf(await manage(node, 'GET', '/v1/data')) - state.version;
+    expect(state.lease ? skipped >= MIN_SKIP : skipped === 0, `${skipped}`).toBe(true);
+    if (state.lease) {
+      expect((await manage(node, 'GET', LEASED_VALUE)).status).toBe(200);
+      expect((await manage(node, 'DELETE', state.lease)).status).toBe(200);
+    }
+    await expectContent(node);
     expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);
     await cluster.stop(1);
     await metadctlOk('verify', node.dataDir);
@@ -76,6 +82,11 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     await cluster.start(2);
     expect(await cluster.metadata(2, '/', '192.0.2.1')).toMatchObject({ status: 503 });
     expect(await manage(node, 'DELETE', '/v1/restore-hold')).toMatchObject({ status: 200 });
+    if (state.lease) expect((await manage(node, 'PUT', state.lease)).status).toBe(412);
+    await waitUntil(
+      async () => (await manage(node, 'GET', LEASED_VALUE)).status === 404,
+      'the end of the lease',
+    );
     await expectContent(node);
     expect(await acceptsCredential(node)).toBe(false);
     expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);

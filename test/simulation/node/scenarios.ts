@@ -1,12 +1,14 @@
-import { StoreError } from '@metad/kv-store';
-import { decodeCommand, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { type ContentCommand, encodeCommand, StoreError, writeOf } from '@metad/kv-store';
+import { decodeCommand, type LeaseId, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { DEFAULT_RAFT_LIMITS } from '@metad/raft-core';
 import type { Call } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import { Violation } from '../../../packages/raft-core/simulation/invariant.ts';
 import { linksLostBy } from '../../../packages/raft-core/simulation/minority.ts';
 import { PERFECT } from '../../../packages/raft-core/simulation/network.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';
+import type { Leases } from './lease-state.ts';
 import type { Machine } from './machine.ts';
 import { NO_TROUBLES, type NodeProfile } from './profile.ts';
 import { expectRecovery } from './progress.ts';
@@ -25,6 +27,8 @@ export const SCENARIOS = {
   'a damaged node gets a snapshot right after a partition': findDamageDuringPartition,
   'a removed node finds damage': findDamageAfterRemoval,
   'all nodes restart before the version is renewed': restartBeforeRenewal,
+  'a lease is renewed between two steps of its clock': renewBetweenSteps,
+  'all nodes are paused during a lease': pauseDuringLease,
 } as const;
 export type Scenario = keyof typeof SCENARIOS;
 
@@ -58,6 +62,7 @@ interface Roles {
 }
 
 export async function playScenario(world: World, scenario: Scenario): Promise<void> {
+  world.hasLeases = scenario.includes('lease');
   const script = new Script(world);
   const { cluster, clients } = script;
   await script.until('all nodes reach the feature level', () =>
@@ -170,6 +175,32 @@ async function restartBeforeRenewal(script: Script, { leader, follower }: Roles)
   for (const machine of script.cluster.machines) machine.crash({ isPowerFailure: false });
 }
 
+async function renewBetweenSteps(script: Script, { leader }: Roles): Promise<void> {
+  const { queue } = script.world;
+  const { name, token } = await script.acquireLease(leader, 1000);
+  // The clock steps every 200 ms. The renewal comes shortly before the next step.
+  const { clock } = script.leases;
+  while (script.leases.clock === clock) await script.world.run(10 / TICK);
+  await script.world.run(150 / TICK);
+  const sentAt = queue.now;
+  await script.propose(leader, { type: 'renewLeases', leases: [{ name, token }] });
+  await script.world.run((sentAt + 999 - queue.now) / TICK);
+  script.expect('the lease lasts for its duration', script.leases.held.length === 1);
+  await script.until('the lease ends', () => script.leases.held.length === 0);
+}
+
+async function pauseDuringLease(script: Script, { leader }: Roles): Promise<void> {
+  const processes = script.cluster.machines.map((machine) => script.processOf(machine).process);
+  await script.acquireLease(leader, 2000);
+  await script.world.run(200 / TICK);
+  for (const process of processes) process.pause();
+  await script.world.run(30_000 / TICK);
+  for (const process of processes) process.resume();
+  await script.world.run(500 / TICK);
+  script.expect('the lease has outlasted the pause', script.leases.held.length === 1);
+  await script.until('the lease ends', () => script.leases.held.length === 0);
+}
+
 function needsSnapshot(follower: Machine, leader: Machine): boolean {
   return leader.disk.log.compacted.index > follower.disk.log.last.index;
 }
@@ -204,6 +235,19 @@ export class Script {
       .call('operator', machine, call.type, call)
       .then(({ type }) => type === 'done');
     return this.#expectSuccess(`${call.type} succeeds`, isDone);
+  }
+
+  get leases(): Leases {
+    return this.cluster.checks.latest.leases ?? { clock: 0, held: [] };
+  }
+
+  propose(machine: Machine, operation: ContentCommand): Promise<void> {
+    return this.call(machine, { type: 'propose', command: encodeCommand(writeOf([operation])) });
+  }
+
+  async acquireLease(machine: Machine, ttlMs: number): Promise<LeaseId> {
+    await this.propose(machine, { type: 'acquireLease', name: '/l', ttlMs, holder: '' });
+    return { name: '/l', token: this.leases.held[0]?.token ?? 0 };
   }
 
   /** Sends several writes without retries. One is not enough, because it may be a deletion, which needs no free space. */

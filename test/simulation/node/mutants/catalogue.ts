@@ -2,6 +2,7 @@ import { importPatched } from '../../mutants/patch.ts';
 import { ANSWER_MUTANTS } from './answer-mutants.ts';
 import { DRIVER_MUTANTS } from './driver-mutants.ts';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.ts';
+import { LEASE_MUTANTS } from './lease-mutants.ts';
 import type { NodeMutant } from './mutant.ts';
 import { REPAIR_MUTANTS } from './repair-mutants.ts';
 import { SLOWNESS_MUTANTS } from './slowness-mutants.ts';
@@ -11,6 +12,7 @@ export const NODE_MUTANTS: readonly NodeMutant[] = [
   ...DRIVER_MUTANTS,
   ...ANSWER_MUTANTS,
   ...FORWARDING_MUTANTS,
+  ...LEASE_MUTANTS,
   ...REPAIR_MUTANTS,
   ...SLOWNESS_MUTANTS,
 ];
