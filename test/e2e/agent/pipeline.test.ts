@@ -28,9 +28,9 @@ async function startGuest(name: string, address: string, role: string | string[]
 /** Returns a function that starts the manual's script with `sh`. `flags` replace its times. */
 function installPipeline(flags?: string) {
   const folder = cluster.scratch('pipeline');
-  const [script = ''] = commandsIn('docs/operations/delivery.md', '### A pipeline');
-  writeFileSync(join(folder, 'pipeline'), script.replace(/--active \S+ --timeout \S+/, flags ?? '$&'));
-  writeFileSync(join(folder, 'run.sh'), `exec sh '${folder}/pipeline' "$@"\n`);
+  const [script = '', command = ''] = commandsIn('docs/operations/delivery.md', '### A pipeline');
+  writeFileSync(join(folder, 'deploy.sh'), script.replace(/--active \S+ --timeout \S+/, flags ?? '$&'));
+  writeFileSync(join(folder, 'run.sh'), `cd '${folder}' && exec ${command.replace('2.5.0', '"$1"')}`);
   const metadctl = `#!/bin/sh\nexec '${process.execPath}' '${METADCTL}' "$@"\n`;
   writeFileSync(join(folder, 'metadctl'), metadctl, { mode: 0o755 });
   const env = { PATH: folder + delimiter + process.env.PATH, METADCTL_ENDPOINTS: cluster.endpoints(1)[1] };
@@ -81,7 +81,7 @@ test("the manual's pipeline, after a restart of every node", {
   await guests[0]?.kill();
   const cancelled = start('cancelled');
   await waitUntil(async () => (await values())[0] === 'cancelled', 'the write for the canary');
-  expect(await run('at-once')).toMatchObject({ code: 1, output: expect.stringContaining('Another run') });
+  expect(await run('at-once')).toMatchObject({ code: 4, output: expect.stringContaining('somebody else') });
   expect(await values()).toEqual(['cancelled', '2']);
   cancelled.signal('SIGTERM');
   await guests[0]?.start('--watch');
@@ -123,5 +123,5 @@ test("the manual's pipeline, after a restart of every node", {
   const stuck = installPipeline('--active 1s --timeout 2s')('5');
   expect([(await stuck.exited).code, await values()], stuck.log).toEqual([1, ['4', '4']]);
   expect(stuck.log).toContain('is applied on 0 hosts');
-  expect(await manage.data.get('/locks')).toMatchObject({ found: false });
+  expect(await manage.leases.get('/locks/web')).toBeNull();
 });
