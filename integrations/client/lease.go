@@ -12,10 +12,7 @@ import (
 	"time"
 )
 
-const (
-	maxLeaseHold      = 10 * time.Second
-	renewalRetryPause = 50 * time.Millisecond
-)
+const maxLeaseHold = 10 * time.Second
 
 // ErrLeaseLost marks a write whose lease has ended. It is also the cause of a Lease's context.
 var ErrLeaseLost = errors.New("the lease is no longer held")
@@ -112,7 +109,7 @@ func (l *Lease) renewUntilEnd(deadline time.Time) {
 	})
 	defer giveUp.Stop()
 	for {
-		Sleep(l.ctx, max(time.Until(deadline)-l.ttl*3/4, renewalRetryPause))
+		Sleep(l.ctx, max(time.Until(deadline)-l.ttl*3/4, l.ttl/40))
 		if l.ctx.Err() != nil {
 			return
 		}

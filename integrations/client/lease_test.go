@@ -91,6 +91,19 @@ func TestRenewalsLeaveANodeThatHangs(t *testing.T) {
 	}
 }
 
+func TestRenewalsOfALongLeaseAreNotRetriedInATightLoop(t *testing.T) {
+	var renewals atomic.Int32
+	_, lease := acquireAt(t, 10*time.Minute, leaseNode(t, 400, func(w http.ResponseWriter, _ *http.Request) {
+		renewals.Add(1)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	time.Sleep(200 * time.Millisecond)
+	lease.end(nil)
+	if renewals.Load() > 1 {
+		t.Error(renewals.Load())
+	}
+}
+
 func TestALateResponseIsConfirmedByARenewal(t *testing.T) {
 	var renewals atomic.Int32
 	_, lease := acquireAt(t, time.Hour, leaseNode(t, 1, func(w http.ResponseWriter, r *http.Request) {

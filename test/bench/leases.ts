@@ -1,6 +1,7 @@
 // Compares leases with etcd's JSON gateway, on three nodes each: node test/bench/leases.ts [LEASES]
 // It measures the CPU time of a renewal, summed over all nodes, and the time from a release until a waiting client holds the lock.
 
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -14,7 +15,10 @@ import { etcdVersion, startEtcd } from './etcd.mjs';
 
 const LEASES = Number(process.argv[2] ?? 10_000);
 const CONNECTIONS = 64;
+const WARM_UP_LOCKS = 500;
 const TAKEOVERS = 41;
+/** Longer than the 100 ms that etcd needs to start a watch, which would otherwise delay its takeover. */
+const HOLD_MS = 150;
 const TTL = 3600;
 
 type Action = () => Promise<unknown>;
@@ -22,7 +26,7 @@ type Action = () => Promise<unknown>;
 interface Subject {
   readonly pids: readonly (number | undefined)[];
   /** Resolves to the function that renews the lease. */
-  readonly grant: (at: number) => Promise<Action>;
+  readonly grant: () => Promise<Action>;
   /** Waits for the lock, and resolves to the function that releases it. */
   readonly lock: () => Promise<Action>;
 }
@@ -51,17 +55,18 @@ async function inParallel(actions: readonly Action[]): Promise<void> {
 
 async function measure(name: string, { pids, grant, lock }: Subject): Promise<void> {
   const renewals: Action[] = [];
-  await inParallel(Array.from({ length: LEASES }, (_, at) => async () => renewals.push(await grant(at))));
+  await inParallel(Array.from({ length: LEASES }, () => async () => renewals.push(await grant())));
   await inParallel(renewals);
   const clocks = pids.map((pid) => new CpuClock({ pid }));
   const cpuMs = () => clocks.reduce((sum, clock) => sum + clock.ms(), 0);
   const before = cpuMs();
   await inParallel(renewals);
   const renewalUs = ((cpuMs() - before) / LEASES) * 1000;
+  for (let round = 0; round < WARM_UP_LOCKS; round += 1) await (await lock())();
   const takeovers: number[] = [];
   for (let release = await lock(); takeovers.length < TAKEOVERS; ) {
     const waiting = lock();
-    await sleep(50);
+    await sleep(HOLD_MS);
     const releasedAt = performance.now();
     const released = release();
     release = await waiting;
@@ -85,7 +90,8 @@ try {
   };
   await measure('metad', {
     pids: cluster.ids.map((id) => cluster.process(id).pid),
-    grant: (at) => acquire(`/v1/leases/l/${at}`, 'PUT'),
+    // Real holders do not renew in the order of the leases' names.
+    grant: () => acquire(`/v1/leases/l/${randomUUID()}`, 'PUT'),
     lock: () => acquire('/v1/leases/lock', 'DELETE'),
   });
 } finally {

@@ -166,7 +166,7 @@ test('a strict write with a list keeps its bytes', () => {
 test.for([
   [writeOf([{ type: 'acquireLease', name: '/l', ttlMs: 10, holder: 'h' }]), '94a0a090919440a22f6ca23130a168'],
   [writeOf([{ type: 'releaseLease', name: '/l', token: 7 }]), '94a0a090919341a22f6ca137'],
-  [writeOf([{ type: 'renewLeases', leases: [{ name: '/l', token: 7 }] }]), '94a0a09091924292a22f6ca137'],
+  [writeOf([{ type: 'renewLeases', leases: [{ name: '/l', token: 7 }] }]), '94a0a0909192429192a22f6ca137'],
   [writeOf([{ type: 'advanceLeases', elapsedMs: 7 }]), '94a0a090919243a137'],
   [
     writeOf([], { isStrict: true, lease: { name: '/l', token: 7, ownsValues: true } }),

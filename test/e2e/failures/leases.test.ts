@@ -1,9 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { json } from '../../harness/http.ts';
+import { json, send } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -28,6 +28,14 @@ function isRunning(pid: number): boolean {
   return (
     readdirSync('/proc').includes(String(pid)) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
   );
+}
+
+function hasConnection({ pid }: ScriptProcess): boolean {
+  const connections = readFileSync('/proc/net/tcp', 'utf8');
+  return readdirSync(`/proc/${pid}/fd`).some((name) => {
+    const file = statSync(`/proc/${pid}/fd/${name}`, { throwIfNoEntry: false });
+    return file?.isSocket() && connections.includes(` ${file.ino} `);
+  });
 }
 
 test("lock passes on the token and the command's status, and does not run a command without the lease", async () => {
@@ -70,6 +78,27 @@ test.concurrent.for(['SIGKILL', 'SIGSTOP'] as const)(
   },
 );
 
+test.concurrent('the children of a killed command end before the release', { ...LINUX_ONLY }, async () => {
+  const holder = lock('/orphan', '--', 'sh', '-c', 'sleep 60 >/dev/null 2>&1 & echo "child $!"; kill -9 $$');
+  expect((await holder.exited).code).toBe(137);
+  expect(isRunning(Number(/child (\d+)/.exec(holder.log)?.[1]))).toBe(false);
+});
+
+test.concurrent('no command starts if the watchdog has died during the wait', { ...LINUX_ONLY }, async () => {
+  const held = await cluster.client().leases.acquire('/unguarded', { ttlMs: 60_000 });
+  const waiting = lock('/unguarded', '--', 'echo', 'ran');
+  const children = () => readFileSync(`/proc/${waiting.pid}/task/${waiting.pid}/children`, 'utf8');
+  const watchdog = Number(await waitUntil(() => children() || undefined, 'the watchdog'));
+  await waitUntil(() => hasConnection(waiting), 'the request for the lease');
+  process.kill(watchdog, 'SIGKILL');
+  await waitUntil(() => children() === '', 'the end of the watchdog');
+  await held.release();
+  expect([(await waiting.exited).code, waiting.log]).toEqual([
+    1,
+    expect.stringMatching(/^metadctl: the process/),
+  ]);
+});
+
 test('a lease that is not renewed passes on after its duration, never before', async () => {
   const [first = 0, second = 0] = cluster.ids;
   const sentAt = performance.now();
@@ -84,11 +113,11 @@ test('a lease that is not renewed passes on after its duration, never before', a
   await next.release();
 });
 
-test('an export omits the values of a lease', async () => {
+test('metadctl makes the value of a lease permanent if it is told to write that value, and otherwise never', async () => {
   const { leases, data } = cluster.client();
   const lease = await leases.acquire('/exported', { ttlMs: 60_000 });
-  await data.merge('/app', { kept: 'permanent' });
-  await data.merge('/app', { leader: 'transient' }, { lease });
+  await data.merge('/app', { kept: 'permanent', old: 'x' });
+  await data.merge('/app', { leader: 'transient', put: '1', applied: '2' }, { lease });
   const folder = cluster.scratch('export');
   await metadctlOk('export', folder, ...cluster.endpoints(1));
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
@@ -96,7 +125,32 @@ test('an export omits the values of a lease', async () => {
   );
   const text = files.map((name) => readFileSync(join(folder, name), 'utf8')).join();
   expect([text.includes('permanent'), text.includes('transient')]).toEqual([true, false]);
+  const file = join(cluster.scratch('apply'), 'state.yaml');
+  writeFileSync(file, 'data: { app: { applied: "2" } }');
+  await metadctlOk('put', '/app/put', '1', ...cluster.endpoints(1));
+  await metadctlOk('apply', file, '--yes', ...cluster.endpoints(1));
+  const edit = new ScriptProcess(METADCTL, ['edit', '/app', ...cluster.endpoints(1)], {
+    VISUAL: 'sed -i /old/d',
+  });
+  expect((await edit.exited).code, edit.log).toBe(0);
   await lease.release();
+  expect(Object(await data.get('/app')).value).toEqual({ kept: 'permanent', put: '1', applied: '2' });
+});
+
+test('the write of the cluster port refuses a fence instead of ignoring it', async () => {
+  const headers = { 'X-Metad-If-Lease': '1/l' };
+  const body = JSON.stringify({ Put: { key: 'k', value: 'v' } });
+  const reply = await send({
+    port: cluster.node(1).ports.cluster,
+    method: 'POST',
+    path: '/write',
+    headers,
+    body,
+  });
+  expect([reply.status, reply.headers['x-metad-error']]).toEqual([
+    400,
+    expect.stringContaining('cannot depend'),
+  ]);
 });
 
 test(`when ${CROWD} leases end at once, there is no election, and guests are served`, {

@@ -112,7 +112,12 @@ test('a deletion fails if the other value below a hidden one is deleted meanwhil
   await hide('/r', { a: '1', b: '2' });
   const client = cluster.client();
   const values = new Map([['/r/a', '1']]);
-  const content = { path: '/r/a', values, version: (await client.data.get('/r/a')).version };
+  const content = {
+    path: '/r/a',
+    values,
+    leased: new Set<string>(),
+    version: (await client.data.get('/r/a')).version,
+  };
   const change = { path: '/r/a', before: values, after: new Map() };
   const planned = await planChanges([change], content, { client, signal: new AbortController().signal });
   await data().delete('/r/b');

@@ -114,7 +114,7 @@ test('undo says why it refuses', async () => {
   expect(await run('undo', '9999', '--yes')).toMatchObject({
     code: 3,
     output:
-      "metadctl: the history has no version 9999; metadctl history lists the available versions. Changes of credentials, gateways, session settings and signing keys can't be undone\n",
+      "metadctl: the history has no version 9999; metadctl history lists the available versions. Changes of leases, credentials, gateways, session settings and signing keys can't be undone\n",
   });
   expect(await run('undo', 'yesterday')).toMatchObject({ code: 2 });
 });

@@ -128,13 +128,8 @@ const ISSUER: Field<Issuer | null> = {
   },
 };
 
-const LEASE_PAIRS = pairsOf(PATH, WHOLE_NUMBER);
-const LEASE_IDS: Field<readonly LeaseId[]> = {
-  write: (ids) => LEASE_PAIRS.write(ids.map(({ name, token }) => [name, token])),
-  read: (item) => LEASE_PAIRS.read(item).map(([name, token]) => ({ name, token })),
-};
-
-export const WRITE_LEASE = record<WriteLease>({ name: PATH, token: WHOLE_NUMBER, ownsValues: FLAG });
+const LEASE_ID = { name: PATH, token: WHOLE_NUMBER };
+export const WRITE_LEASE = record<WriteLease>({ ...LEASE_ID, ownsValues: FLAG });
 
 export const COMMAND = union<CodedCommand>('command', (type) => COMMANDS[type].code, {
   merge: { tree: TREE, leaves: LEAVES },
@@ -214,8 +209,8 @@ export const COMMAND = union<CodedCommand>('command', (type) => COMMANDS[type].c
   recordBackupPlace: { place: TEXT, value: TEXT, isScheduled: FLAG },
   retireBackupPlace: { place: TEXT },
   acquireLease: { name: PATH, ttlMs: LEASE_MS, holder: TEXT },
-  releaseLease: { name: PATH, token: WHOLE_NUMBER },
-  renewLeases: { leases: LEASE_IDS },
+  releaseLease: LEASE_ID,
+  renewLeases: { leases: listOf(record<LeaseId>(LEASE_ID)) },
   advanceLeases: { elapsedMs: LEASE_MS },
 });
 

@@ -6,7 +6,7 @@ import { expectDocument, type ManageCalls, type ManageReadOptions } from './mana
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import type { NotEnrolled } from './not-enrolled.ts';
-import { unsupported } from './releases.ts';
+import { explainMissingRoute, unsupported } from './releases.ts';
 
 // Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
 // metadata ports, and the node that is queried collects the logs of all members. This file has the client's side of
@@ -338,12 +338,9 @@ export class Audience {
       attemptTimeoutMs: waitMs + CHECK_MS,
       timeoutMs: options.timeoutMs ?? waitMs + 2 * CHECK_MS,
     };
-    const { document } = await this.#calls.read(target, { ...options, ...limits });
-    if (document === null && path !== undefined)
-      throw new MetadError(
-        'invalid',
-        'the node is older than 0.11.0, and cannot report on a path; upgrade it',
-      );
+    const { document } = await this.#calls
+      .read(target, { ...options, ...limits })
+      .catch(explainMissingRoute('rollouts of a path'));
     const rollout = expectDocument(document, isRollout, 'a rollout');
     // A node that ignored the parameter would pass hosts that were only sent the version.
     if (applied && rollout.counts.applied === undefined) throw unsupported('the option applied');

@@ -191,6 +191,8 @@ export interface LeafPage {
   /** Confirms the parameter `hidden=true`. */
   readonly includesHidden?: true;
   readonly leaves: Readonly<Record<string, string>>;
+  /** The paths of the values that belong to a lease. */
+  readonly leased?: readonly string[];
   readonly cursor: string | null;
 }
 

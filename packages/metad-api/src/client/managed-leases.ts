@@ -1,11 +1,12 @@
 import type { CallOptions } from './call.ts';
-import { AMOUNT, check, checkOptions, TEXT } from './checks.ts';
+import { AMOUNT, check, checkOptions, type Rule, TEXT } from './checks.ts';
 import { targetOf } from './exchange.ts';
 import { isNumber, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import type { PageBody } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
+import { explainMissingRoute } from './releases.ts';
 
 /** One acquisition of a lease. */
 export interface Lease {
@@ -52,7 +53,11 @@ export interface AcquiredBody extends Lease {
 const RENEWAL_PART = 0.25;
 /** The part of the duration that the holder has left to stop its work. */
 const NOTICE_PART = 0.1;
-const RETRY_PAUSE_MS = 50;
+/** The part of the duration between two attempts to renew. */
+const RETRY_PART = 0.025;
+const OUTAGE_PAUSE_MS = 100;
+const TTL_MS: Rule = ['1000 to 86400000', (ms) => typeof ms === 'number' && ms >= 1000 && ms <= 86_400_000];
+const ifMissing = explainMissingRoute('leases');
 
 /** `manage.leases`. A lease serves as a lock, as an election, and as a time to live for values. */
 export class ManagedLeases {
@@ -64,23 +69,17 @@ export class ManagedLeases {
 
   /** Acquires a lease, whose name is a path. Pass the result to a write as `ifLease` or `lease`. */
   async acquire(name: string, options: AcquireOptions): Promise<HeldLease> {
-    const {
-      ttlMs,
-      holder,
-      signal,
-      waitMs = Infinity,
-    } = checkOptions(options, { ttlMs: AMOUNT, waitMs: AMOUNT });
-    const ttl = check('ttlMs', ttlMs, AMOUNT) / 1000;
+    const { ttlMs, holder, signal, waitMs = Infinity } = checkOptions(options, { waitMs: AMOUNT });
+    const ttl = check('ttlMs', ttlMs, TTL_MS) / 1000;
     const target = targetOf('/v1/leases', check('the name', name, TEXT), {});
     const givenUpAt = performance.now() + waitMs;
-    for (;;) {
+    // The first request does not wait. Once its refusal has shown that the endpoints are right, outages are waited out.
+    for (let holdMs = 0; ; holdMs = this.#calls.maxHoldMs) {
       const sentAt = performance.now();
-      const wait = Math.round(Math.max(Math.min(givenUpAt - sentAt, this.#calls.maxHoldMs), 0)) / 1000;
+      const wait = Math.round(Math.max(Math.min(givenUpAt - sentAt, holdMs), 0)) / 1000;
       try {
-        const { document } = await this.#calls.make(
-          { method: 'POST', target, body: { ttl, holder, wait } },
-          { signal },
-        );
+        const request = { method: 'POST', target, body: { ttl, holder, wait } } as const;
+        const { document } = await this.#calls.make(request, { signal }).catch(ifMissing);
         const { validFor, ...lease } = expectDocument(document, isAcquired, 'a lease');
         const [deadline, receivedAt] = [sentAt + validFor * 1000, performance.now()];
         if (deadline - receivedAt > ttlMs / 2) return this.#hold(lease, deadline);
@@ -90,7 +89,9 @@ export class ManagedLeases {
         throw lost(name, 'the cluster responds too slowly for its duration');
       } catch (error) {
         const isTaken = hasRemedy(error, 'waitForLease') || hasRemedy(error, 'acquireLease');
-        if (!isTaken || performance.now() >= givenUpAt) throw error;
+        const isOutage = holdMs > 0 && ['unavailable', 'unknownOutcome'].includes(Object(error).kind);
+        if (!(isTaken || isOutage) || performance.now() >= givenUpAt) throw error;
+        if (isOutage) await pause(OUTAGE_PAUSE_MS, [signal ?? [], this.#calls.closed].flat());
       }
     }
   }
@@ -112,7 +113,7 @@ export class ManagedLeases {
   }
 
   async #page(path: string, query: { limit: number; cursor?: string | null }, options: ManageReadOptions) {
-    const { document } = await this.#calls.get('/v1/leases', path, query, options);
+    const { document } = await this.#calls.get('/v1/leases', path, query, options).catch(ifMissing);
     return expectDocument(document, isPage, 'leases');
   }
 
@@ -138,7 +139,7 @@ export class ManagedLeases {
     const renewUntilEnd = async () => {
       for (;;) {
         const dueAt = held.deadline - ttlMs * (1 - RENEWAL_PART);
-        await pause(Math.max(dueAt - performance.now(), RETRY_PAUSE_MS), [signal, this.#calls.closed]);
+        await pause(Math.max(dueAt - performance.now(), ttlMs * RETRY_PART), [signal, this.#calls.closed]);
         const sentAt = performance.now();
         try {
           await this.#send('PUT', lease, { signal, timeoutMs: ttlMs * RENEWAL_PART });

@@ -62,8 +62,6 @@ export interface LeavesOptions extends ManageReadOptions {
    * `manage.follow`, which also reports changes to hidden values.
    */
   readonly includeHidden?: boolean | undefined;
-  /** If true, omits the values that belong to a lease. Use it for a copy that outlives the leases. */
-  readonly omitLeased?: boolean | undefined;
 }
 
 export interface FirstLeaves {
@@ -131,17 +129,18 @@ export class ManagedTree {
   /**
    * Yields a `[path, value]` pair for each value at and below a path, sorted by path. Use this method if the data is
    * too large for `get`. The client fetches the list page by page, so changes that happen during the iteration may or
-   * may not be included.
+   * may not be included. `onLeased` is called for each value that belongs to a lease, before that value is yielded.
    */
   async *leaves(
     path = '/',
-    given: LeavesOptions = {},
+    given: LeavesOptions & { readonly onLeased?: (path: string) => void } = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
     const { query, options } = leafRequestOf(given);
     let cursor: string | null = null;
     do {
       const page = await this.#page(path, { ...query, cursor }, options);
       if (page === null) return;
+      for (const leased of page.leased ?? []) given.onLeased?.(leased);
       yield* Object.entries(page.leaves);
       cursor = page.cursor;
     } while (cursor !== null);
@@ -360,12 +359,11 @@ function refuseEmptyPath(path: string, action: string): void {
 }
 
 function leafRequestOf(given: LeavesOptions): { readonly query: Query; readonly options: CallOptions } {
-  const options = checkOptions(given, { includeHidden: FLAG, omitLeased: FLAG });
+  const options = checkOptions(given, { includeHidden: FLAG });
   const query = {
     consistency: options.consistency,
     limit: options.pageSize ?? MAX_PAGE_LEAVES,
     hidden: options.includeHidden ? 'true' : undefined,
-    leased: options.omitLeased ? 'false' : undefined,
   };
   return { query, options };
 }

@@ -15,6 +15,14 @@ function rankOf(release: string): number {
   return major * 1000 + minor;
 }
 
+/** Returns a handler for `catch`, for a route that nodes of 0.10.0 do not have. Delete it once 0.10.0 is not supported. */
+export function explainMissingRoute(what: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof MetadError && error.status === 404)) throw error;
+    throw new MetadError('invalid', `${what} need release 0.11.0; finish the upgrade of all nodes`);
+  };
+}
+
 /** The error for a response that shows that the node has ignored a part of the request. */
 export function unsupported(what: string): MetadError {
   return new MetadError(

@@ -3,7 +3,8 @@ import { writeOf } from '@metad/kv-store';
 import { LEASES_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../test/wait-for.ts';
-import { MetadManageClient } from '../../src/client/index.ts';
+import { MetadError, MetadManageClient } from '../../src/client/index.ts';
+import { ManagedLeases } from '../../src/client/managed-leases.ts';
 import { listening } from '../support/listening.ts';
 import { TestNode } from '../support/test-node.ts';
 
@@ -28,7 +29,9 @@ test('a released lease passes to the waiting client, and its values and its fenc
   const first = await manage.leases.acquire('/l', { ttlMs: 60_000, holder: 'a' });
   await manage.data.replace('/a', '1', { lease: first });
   await manage.data.compareAndSet('/b', { expected: 'absent', value: '2' }, { ifLease: first });
-  expect(await all(manage.data.leaves('/', { omitLeased: true }))).toEqual([['/b', '2']]);
+  const onLeased = vi.fn();
+  await all(manage.data.leaves('/', { onLeased }));
+  expect(onLeased.mock.calls).toEqual([['/a']]);
   await expect(manage.leases.acquire('/l', { ttlMs: 1000, waitMs: 0 })).rejects.toMatchObject({
     status: 409,
   });
@@ -56,6 +59,7 @@ test('an option that is not a lease is refused, instead of sending the write wit
     await expect(manage.data.replace('/a', '1', options as object)).rejects.toMatchObject({
       kind: 'invalid',
     });
+  await expect(manage.leases.acquire('/l', { ttlMs: 5 })).rejects.toThrow('ttlMs must be 1000 to');
   expect(node.replica.writes).toEqual([]);
 });
 
@@ -79,6 +83,42 @@ test('the client signals the loss before its deadline if renewals hang', async (
   expect(lease.signal.aborted).toBe(false);
   await vi.advanceTimersByTimeAsync(100);
   expect(lease.signal.reason).toMatchObject({ message: expect.stringContaining('renewed in time') });
+});
+
+test('a refused renewal of a long lease is retried only a few dozen times', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const document = { name: '/l', id: '1/l', token: 1, ttl: 600, validFor: 600 };
+  const write = vi.fn(() => Promise.reject(new Error('the credential is revoked')));
+  const calls = { make: async () => ({ document }), write, closed: new AbortController().signal };
+  const lease = await new ManagedLeases(calls as never).acquire('/l', { ttlMs: 600_000 });
+  await vi.advanceTimersByTimeAsync(540_000);
+  expect(lease.signal.reason.cause.message).toBe('the credential is revoked');
+  expect(write.mock.calls.length).toBeLessThan(30);
+});
+
+test('a client that waits for a lease outlasts an outage, but one that has never reached a node gives up', async () => {
+  const document = { name: '/l', id: '1/l', token: 1, ttl: 600, validFor: 600 };
+  const outage = new MetadError('unavailable', 'no node responds');
+  const held = new MetadError('invalid', 'held', { details: { remedy: 'waitForLease' } as never });
+  const make = vi.fn(async () => ({ document }));
+  for (const error of [outage, held, outage]) make.mockRejectedValueOnce(error);
+  const closing = new AbortController();
+  onTestFinished(() => closing.abort());
+  const leases = new ManagedLeases({ make, maxHoldMs: 1000, closed: closing.signal } as never);
+  await expect(leases.acquire('/l', { ttlMs: 600_000 })).rejects.toBe(outage);
+  expect((await leases.acquire('/l', { ttlMs: 600_000 })).token).toBe(1);
+});
+
+test('a node of the previous release is reported as such, and not as a missing path', async () => {
+  const { port } = await listening((_, response) => response.writeHead(404).end('{"message":"Not found"}'));
+  const { leases, audience } = new MetadManageClient({ endpoints: [`http://127.0.0.1:${port}`] });
+  for (const call of [
+    () => leases.acquire('/l', { ttlMs: 1000 }),
+    () => leases.get('/l'),
+    () => audience.rollout(1, { path: '/a' }),
+  ])
+    await expect(call()).rejects.toThrow('need release 0.11.0');
 });
 
 test('a client that is paused before it reads the response is not told that it holds an expired lease', async () => {

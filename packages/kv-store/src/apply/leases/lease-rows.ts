@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { LEASE_CLOCK_LAG_MS, type LeaseId, MAX_LEASE_MS } from '../../commands/lease.ts';
-import { rangeBelow } from '../../commands/path.ts';
+import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Setting } from '../../commands/state-content.ts';
 
 const PREFIX = 'lease/';
@@ -86,6 +86,12 @@ export class LeaseRows {
   ownerOf(path: string): number | undefined {
     const token = this.#get.get(LEASE_KEYS.owner(path));
     return token === undefined ? undefined : Number(token);
+  }
+
+  ownedAmong(paths: readonly string[]): string[] {
+    return this.ownedBelow(ROOT, 1).length > 0
+      ? paths.filter((path) => this.ownerOf(path) !== undefined)
+      : [];
   }
 
   /** The paths of the first `limit` values below a path that belong to any lease. */

@@ -71,8 +71,7 @@ export class LeasedTree extends Tree {
   }
 
   #versionsOfOwned(paths: readonly string[]): Map<string, number | undefined> {
-    const owned = paths.filter((path) => this.#rows.ownerOf(path) !== undefined);
-    return new Map(owned.map((path) => [path, this.#versionAt.get(path)]));
+    return new Map(this.#rows.ownedAmong(paths).map((path) => [path, this.#versionAt.get(path)]));
   }
 
   #changedAmong(before: ReadonlyMap<string, number | undefined>): string[] {

@@ -30,7 +30,7 @@ import type { PortApp, PortContext, Result } from '../../core/routing/context.ts
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, REST, type ShapeOf, wholeNumber } from '../../core/routing/schemas.ts';
 import type { LeaseWaits } from './lease-waits.ts';
-import { Renewals } from './renewals.ts';
+import { batchRenewals, type Renew } from './renewals.ts';
 
 export interface LeaseParts extends ManageParts {
   readonly leaseWaits: LeaseWaits;
@@ -117,13 +117,13 @@ const ACQUIRE = createRoute({
 
 /** `/v1/leases`. The name of a lease is a path, to which scopes apply as they do to the data. */
 export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
-  const renewals = new Renewals(parts);
+  const renew = batchRenewals(parts);
   const ifAllowed = async (c: PortContext, act: (name: string) => Promise<Result>) =>
     respond(c, findLeaseProblem(c.get('path'), c.get('identity'), parts) ?? (await act(c.get('path'))));
   for (const route of [LIST_ALL, LIST])
     addRoute(app, route, async (c) => respond(c, await list(c, c.req.valid('query'), parts)));
   addRoute(app, ACQUIRE, (c) =>
-    ifAllowed(c, (name) => acquire(c, { ...c.req.valid('json'), name }, renewals, parts)),
+    ifAllowed(c, (name) => acquire(c, { ...c.req.valid('json'), name }, renew, parts)),
   );
   addRoute(app, RELEASE, (c) =>
     ifAllowed(c, (name) =>
@@ -132,7 +132,7 @@ export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
   );
   addRoute(app, RENEW, (c) =>
     ifAllowed(c, async (name) => {
-      const problem = await renewals.renew({ name, token: c.req.valid('query').token });
+      const problem = await renew({ name, token: c.req.valid('query').token });
       const form = c.get('form');
       // The renewal has served as a read barrier, so this node now knows whether the credential is revoked.
       const refusal = c.get('findWithdrawal')() ?? problem;
@@ -144,7 +144,7 @@ export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
 async function acquire(
   c: PortContext,
   { name, ttl, holder = '', wait = 0 }: z.output<typeof BODY> & { readonly name: string },
-  renewals: Renewals,
+  renew: Renew,
   parts: LeaseParts,
 ): Promise<Result> {
   const { clock, feed, leaseWaits } = parts;
@@ -162,7 +162,7 @@ async function acquire(
     }
     const id = { name, token: 'version' in result ? (result.version ?? 0) : 0 };
     // An earlier attempt of this request has acquired the lease, so a part of the duration is over.
-    const problem = 'Idempotency-Replayed' in result.headers ? await renewals.renew(id) : null;
+    const problem = 'Idempotency-Replayed' in result.headers ? await renew(id) : null;
     const lease = feed.read((view) => view.leases().held(id));
     if (problem !== null || lease === undefined) return problem ?? leaseLost(name);
     const body: AcquiredBody = { ...describe(lease), validFor: (waitedMs + lease.ttlMs) / 1000 };

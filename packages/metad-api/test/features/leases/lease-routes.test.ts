@@ -1,8 +1,10 @@
 import { writeOf } from '@metad/kv-store';
 import { LEASES_LEVEL } from '@metad/kv-store/internal';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/wait-for.ts';
 import type { AcquiredBody, Lease } from '../../../src/client/managed-leases.ts';
+import type { ProposeOutcome } from '../../../src/core/replica.ts';
+import { batchRenewals } from '../../../src/features/leases/renewals.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 
 async function acquire(port: ManagePort, name: string, body = {}, headers = {}): Promise<AcquiredBody> {
@@ -31,7 +33,7 @@ test('a lease fences writes until it expires, and then its values are deleted an
   await port.must('PUT /v1/hosts/web', { addresses: [] }, { 'x-metad-if-lease': lease.id });
   await port.must('PUT /v1/data/db', { primary: 'x' }, { 'x-metad-if-lease': lease.id });
   await port.must('PUT /v1/data/db', { owner: 'a', since: '1' }, { 'x-metad-lease': lease.id });
-  expect((await port.get('/v1/data?leased=false')).leaves).toEqual({ '/db/primary': 'x' });
+  expect((await port.get('/v1/data?limit=9')).leased).toEqual(['/db/owner', '/db/since']);
   const { version } = await port.must('PUT /v1/rule', { '10.0.0.1': [{ path: '/db', mode: 1 }] });
   const guest = await port.node.hold(`/db?wait=true&prev_version=${version}`, { client: '10.0.0.1' });
 
@@ -85,14 +87,25 @@ test('a retried acquisition gets the same lease for its whole duration, but neve
 test('concurrent renewals share log entries, and each gets its own result', async () => {
   const port = ManagePort.open(LEASES_LEVEL);
   await acquire(port, '/l');
-  const { replica } = port.node;
-  const [gate, propose] = [Promise.withResolvers<void>(), replica.propose.bind(replica)];
-  replica.propose = (write) => gate.promise.then(() => propose(write));
   const statuses = [1, 2, 1, 2, 1, 2].map((token) => port.status(`PUT /v1/leases/l?token=${token}`));
-  await port.get('/v1/leases');
-  gate.resolve();
   expect(await Promise.all(statuses)).toEqual([200, 412, 200, 412, 200, 412]);
-  expect(replica.commands.filter(({ type }) => type === 'renewLeases').length).toBeLessThanOrEqual(2);
+  const { replica } = port.node;
+  const renew = batchRenewals({ replica, feed: replica.state } as never);
+  const before = replica.writes.length;
+  await Promise.all(Array.from({ length: 300 }, () => renew({ name: '/l', token: 1 })));
+  expect(replica.writes.length - before).toBe(2);
+});
+
+test('a renewal does not wait for an earlier one that hangs', async () => {
+  const port = ManagePort.open(LEASES_LEVEL);
+  await acquire(port, '/l');
+  const stuck = Promise.withResolvers<ProposeOutcome>();
+  const propose = vi.spyOn(port.node.replica, 'propose').mockReturnValueOnce(stuck.promise);
+  const first = port.status('PUT /v1/leases/l?token=1');
+  await waitFor(() => expect(propose).toHaveBeenCalled());
+  expect(await port.status('PUT /v1/leases/l?token=1')).toBe(200);
+  stuck.resolve({ type: 'refused', reason: 'unavailable', message: 'no leader' });
+  expect(await first).toBe(503);
 });
 
 test("a tenant can neither see nor use another tenant's leases", async () => {

@@ -59,8 +59,11 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
     const http = new NodeExchange(incoming, outgoing, accountOfPeer);
     const [sender, key] = [guard(http), http.header('idempotency-key')];
     // FEW_VALUES limits the number of JSON values. A body has fewer values than bytes, so its length is a safe test.
+    // The route refuses a write that depends on a lease.
     const fitsFastPath =
-      Number(http.header('content-length')) <= FEW_VALUES && (key === undefined || isIdempotencyKey(key));
+      (http.header('x-metad-if-lease') ?? http.header('x-metad-lease')) === undefined &&
+      Number(http.header('content-length')) <= FEW_VALUES &&
+      (key === undefined || isIdempotencyKey(key));
     if (!fitsFastPath || 'reason' in sender || findLack(sender, { scopes: ['write'], path: null }) !== null)
       return app(incoming, outgoing);
     void serve(http, sender, key);

@@ -92,14 +92,7 @@ export class LeaderCalls {
     return new LeaseClock({
       runtime,
       ledTerm: () => (node.state.leader === node.id ? node.state.term : null),
-      nextEndInMs() {
-        try {
-          return nextLeaseEndInMs();
-        } catch (error) {
-          node.fail(error);
-          return null;
-        }
-      },
+      nextEndInMs: () => this.#readAsLeader(nextLeaseEndInMs),
       // A step must not wait in the backlog, where a later renewal could overtake it.
       advance: async (elapsedMs) => {
         const command = encodeCommand(
@@ -220,7 +213,7 @@ export class LeaderCalls {
   async #proposeInTurn(call: Proposal): Promise<CallOutcome> {
     const { command } = call;
     this.#openBytes += command.byteLength;
-    const rows = this.#rowsOf(command);
+    const rows = this.#readAsLeader(() => this.#options.rowsOf(command)) ?? 0;
     const turn = this.#backlog.enter(rows);
     const begun = turn instanceof Promise ? await turn : turn;
     const endTurn = begun !== null && rows === Infinity ? this.#withPause(begun) : begun;
@@ -241,13 +234,14 @@ export class LeaderCalls {
     return () => (runtime.now() > slowAt ? void runtime.after(pauseMs, endTurn) : endTurn());
   }
 
-  #rowsOf(command: Uint8Array): number {
-    const { node, rowsOf } = this.#options;
+  /** Returns null if this node is not the leader, or if its state is damaged. */
+  #readAsLeader<T>(read: () => T): T | null {
+    const { node } = this.#options;
     try {
-      return node.state.leader === node.id ? rowsOf(command) : 0;
+      return node.state.leader === node.id ? read() : null;
     } catch (error) {
       node.fail(error);
-      return 0;
+      return null;
     }
   }
 

@@ -6,7 +6,7 @@ export interface LeaseClockOptions {
   readonly runtime: Pick<Runtime, 'now'>;
   /** The term in which this node leads. Null if it does not lead. */
   readonly ledTerm: () => number | null;
-  /** The time until the next lease ends, by the applied state. Null if there is no lease. */
+  /** The time until the next lease ends, by the applied state. Null if there is no lease, or if this node does not lead. */
   readonly nextEndInMs: () => number | null;
   /** Appends `advanceLeases` to this node's own log before it returns, or never. Resolves to whether it was applied. */
   readonly advance: (elapsedMs: number) => Promise<boolean>;
@@ -55,7 +55,7 @@ export class LeaseClock {
   /** Takes a step if one is due, and returns the time until the next poll. */
   #poll(): number {
     const term = this.#options.ledTerm();
-    const endInMs = term === null ? null : this.#options.nextEndInMs();
+    const endInMs = this.#options.nextEndInMs();
     const now = this.#now();
     if (term === null || endInMs === null) {
       this.#run = null;

@@ -17,8 +17,6 @@ import { hideProgress, showProgress } from '../framework/progress.ts';
 export interface ReadScope {
   /** Paths of the data, none of which is below another. */
   readonly roots: readonly string[];
-  /** Whether to leave out the values that belong to a lease. */
-  readonly omitLeased?: boolean;
   readonly hosts: boolean;
   readonly ranges: boolean;
   readonly networks: boolean;
@@ -41,6 +39,8 @@ export interface ActualState {
    */
   readonly roots: ReadonlySet<string>;
   readonly values: ReadonlyMap<string, string>;
+  /** The paths of the values that belong to a lease. */
+  readonly leased: ReadonlySet<string>;
   readonly hosts: ReadonlyMap<string, ManagedHost>;
   /** The addresses that have a mapping or rules, but belong to no host. */
   readonly addressesWithoutHost: ReadonlyMap<string, UnnamedClient>;
@@ -83,11 +83,12 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     return found;
   };
   const readData = async () => {
-    const values = new Map<string, string>();
+    const [values, leased] = [new Map<string, string>(), new Set<string>()];
+    const onLeased = (path: string) => leased.add(path);
     const roots = new Set(scope.roots);
     for (const root of scope.roots) {
       const { size } = values;
-      await consume(client.data.leaves(root, { signal, omitLeased: scope.omitLeased }), ([path, value]) =>
+      await consume(client.data.leaves(root, { signal, onLeased }), ([path, value]) =>
         values.set(path, value),
       );
       for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
@@ -97,7 +98,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
         }
     }
     hasVersion.resolve();
-    return { roots, values };
+    return { roots, values, leased };
   };
   const readProfiles = async () => {
     const found = new Map<string, ManagedProfile>();

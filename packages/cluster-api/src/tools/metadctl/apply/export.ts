@@ -46,18 +46,11 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const wantsBootFiles: ReadScope['wantsBootFiles'] = (_, host) =>
     !exclude.includes(CLOUD_INIT) && !host?.enrolled;
   const all = await readActualState(
-    {
-      roots: [ROOT],
-      omitLeased: true,
-      hosts: true,
-      ranges: true,
-      networks: true,
-      profiles: 'optional',
-      wantsBootFiles,
-    },
+    { roots: [ROOT], hosts: true, ranges: true, networks: true, profiles: 'optional', wantsBootFiles },
     session,
   );
-  const actual = withoutEnrolled(all);
+  const permanent = new Map([...all.values].filter(([path]) => !all.leased.has(path)));
+  const actual = withoutEnrolled({ ...all, values: permanent });
   expectKnownFields(actual);
   expectMatches(flags.exclude ?? [], all);
   expectNoExcludedBootFile(exclude, actual);

@@ -103,7 +103,8 @@ function compare(
   const { values, lists, branches } = desired.data;
   const all: ChangeGroup = { pruned: [], replaced: [], written: [], kept: [] };
   for (const [path, to] of values) {
-    const from = actual.values.get(path) ?? null;
+    // Only a write makes the value of a lease permanent.
+    const from = actual.leased.has(path) ? null : (actual.values.get(path) ?? null);
     // The cells of a CSV table are trimmed. A stored value that equals the untrimmed cell needs no write either.
     if (from !== to && from !== desired.untrimmedCells.get(path))
       all.written.push(dataDifference(path, { from, to }));

@@ -81,29 +81,26 @@ export async function planChanges(
   { requiresUnchanged = false, isMerge = false } = {},
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
-  const { path, values, version } = content;
+  const { path, values, leased, version } = content;
   const requested = changes.flatMap(differencesOf);
   const covered = await findCovered(requested, content, session);
   const uncovered = await findUncovered(client, { roots: [path], values, version }, requested, { signal });
   const differences = [...uncovered.differences, ...covered.differences, ...requested];
-  // A merge can't remove values. So if any value is removed, each changed path is replaced whole.
+  // A merge can't remove values. So if any value is removed, each changed path is replaced whole, unless that would make
+  // the value of a lease permanent.
+  const merges = isMerge || changes.some(({ after }) => [...after.keys()].some((leaf) => leased.has(leaf)));
   const removed = requested.filter(({ to }) => to === null);
-  const replaced = removed.length > 0 && !isMerge ? changes : [];
+  const replaced = removed.length > 0 && !merges ? changes : [];
   const replacedPaths = new Set(replaced.map((change) => change.path));
   const deleted = [
     ...uncovered.branches,
-    ...[...covered.differences, ...(isMerge ? removed : [])].map(({ place }) => place),
+    ...[...covered.differences, ...(merges ? removed : [])].map(({ place }) => place),
   ].filter((branch) => findAtOrAbove(branch, replacedPaths) === null);
+  const written = replaced.length > 0 ? [] : requested.filter(({ to }) => to !== null);
   const operations = [
     ...deleted.map(deletionOf),
-    ...(replaced.length === 0
-      ? [
-          mergeOf(
-            path,
-            requested.filter(({ to }) => to !== null),
-          ),
-        ]
-      : replaced.map(replacementOf)),
+    ...replaced.map(replacementOf),
+    ...(written.length > 0 ? [mergeOf(path, written)] : []),
   ];
   const needsCondition = (requiresUnchanged || deleted.length + replaced.length > 0) && values.size > 0;
   return {
@@ -137,10 +134,14 @@ async function findCovered(
 
 /** Replaces the whole content at once, for changes that would need more operations than a batch allows. */
 function replaceWholeContent(
-  { path, values }: Content,
+  { path, values, leased }: Content,
   differences: readonly Difference[],
   deleted: readonly string[],
 ): BatchOperation[] {
+  if (differences.filter(({ place }) => leased.has(place)).length < leased.size)
+    throw conflict(
+      `this many changes would make the leased values below ${path} permanent; change fewer paths at once`,
+    );
   const after = new Map(values);
   for (const { place: leaf, to } of differences) {
     if (to === null) after.delete(leaf);

@@ -65,7 +65,9 @@ async function planPut(
   const { content, matches, hasWildcard } = found;
   const changes = [...matches].map(([match, before]) => {
     const leaves = new Leaves().add(match, document);
-    return { path: match, before, after: replace ? leaves.values : merge(before, leaves) };
+    // Only a write makes the value of a lease permanent.
+    const kept = [...before].filter(([leaf]) => !content.leased.has(leaf) || !leaves.values.has(leaf));
+    return { path: match, before: new Map(kept), after: replace ? leaves.values : merge(before, leaves) };
   });
   const plan = await planChanges(
     changes,

@@ -14,6 +14,7 @@ import { CommandError, notFound } from '../framework/command-error.ts';
 import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
 import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { planChanges } from './data-changes.ts';
+import { readContent } from './selection.ts';
 
 export function editCommand(): Command {
   return writeCommand('edit', 'Change a value, or everything below a path, in $EDITOR.')
@@ -24,7 +25,11 @@ export function editCommand(): Command {
       if (!state.found)
         throw notFound(`there is nothing at ${path}; create it with metadctl put ${path} VALUE`);
       const before = valuesAt(path, asParsed(state.value, path));
-      const content = { path, values: before, version: state.version };
+      const content = {
+        ...(await readContent(client, path, signal)),
+        values: before,
+        version: state.version,
+      };
       await withDraft(path, state.value, async (edited) => {
         const after = valuesAt(path, edited);
         const plan = await planChanges([{ path, before, after }], content, session, {

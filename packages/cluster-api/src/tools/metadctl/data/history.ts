@@ -174,7 +174,7 @@ async function findEntry(
   if (fullPage === null && entry?.version !== version) return null;
   if (entry?.version !== version)
     throw notFound(
-      `the history has no version ${version}; metadctl history lists the available versions. Changes of credentials, gateways, session settings and signing keys can't be undone`,
+      `the history has no version ${version}; metadctl history lists the available versions. Changes of leases, credentials, gateways, session settings and signing keys can't be undone`,
     );
   if (entry.undo) return fullPage === null ? { ...entry, partial: true } : entry;
   throw notFound(`version ${version} can't be undone: the content that it replaced is no longer kept`);

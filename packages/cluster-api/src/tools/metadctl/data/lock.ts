@@ -7,7 +7,7 @@ import { readSeconds } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
-import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
+import { CommandError, conflict, rethrowConflict } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import type { KillOrder } from './lock-watchdog.ts';
 import { runProgram } from './run-program.ts';
@@ -19,7 +19,8 @@ COMMAND, or with 4 if the lease was not free in time or was lost.
 
 If the lease cannot be renewed, COMMAND and its children get SIGTERM after 90% of
 the duration, and SIGKILL after 95%. SIGKILL is also sent if metadctl itself is
-killed or frozen.
+killed or frozen. If metadctl is interrupted, it passes the signal on, and keeps
+the lease until COMMAND has exited. A second signal kills COMMAND.
 
 Example: metadctl lock /locks/backup --wait 0s -- ./backup.sh`;
 
@@ -27,6 +28,7 @@ Example: metadctl lock /locks/backup --wait 0s -- ./backup.sh`;
 const KILL_PART = 0.05;
 const REPORT_INTERVAL_MS = 50;
 const RELEASE_TIMEOUT_MS = 5000;
+const UNGUARDED = 'the process that would stop the command in time has exited';
 
 interface LockFlags {
   readonly ttl: number;
@@ -59,18 +61,12 @@ export function lockCommand(): Command {
       try {
         const lease = await client.leases
           .acquire(name, { ttlMs: flags.ttl, waitMs: flags.wait, holder: flags.holder, signal })
-          .catch((error: unknown) => {
-            throw statusOf(error) === 409 ? conflict(`somebody else holds the lease ${name}`) : error;
-          });
-        try {
-          await runHolding(lease, program, watchdog, session);
-        } finally {
-          await lease
-            .release({ timeoutMs: Math.min(flags.ttl, RELEASE_TIMEOUT_MS) })
-            .catch((error: unknown) =>
-              warn(`cannot release the lease, so it stays held until it expires: ${reasonOf(error)}`),
-            );
-        }
+          .catch(rethrowConflict);
+        await runHolding(lease, program, watchdog, session).finally(() =>
+          lease.release({ timeoutMs: Math.min(flags.ttl, RELEASE_TIMEOUT_MS) }).catch((error: unknown) => {
+            warn(`cannot release the lease, so it stays held until it expires: ${reasonOf(error)}`);
+          }),
+        );
       } finally {
         watchdog.kill('SIGKILL');
       }
@@ -92,8 +88,7 @@ async function startWatchdog(): Promise<ChildProcess> {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   const [first] = await Promise.race([once(watchdog, 'message'), once(watchdog, 'exit')]);
-  if (first !== 'ready')
-    throw new CommandError('cannot start the process that would stop the command in time');
+  if (first !== 'ready') throw new CommandError(UNGUARDED);
   return watchdog;
 }
 
@@ -104,8 +99,9 @@ async function runHolding(
   { signal, warn }: ManageSession,
 ): Promise<void> {
   signal.throwIfAborted();
+  if (!watchdog.connected) throw new CommandError(UNGUARDED);
   const unguarded = new AbortController();
-  watchdog.once('exit', () => unguarded.abort());
+  watchdog.once('disconnect', () => unguarded.abort(new Error(UNGUARDED)));
   const stop = AbortSignal.any([lease.signal, unguarded.signal]);
   let reports: NodeJS.Timeout | undefined;
   const killInMs = () => lease.deadline - performance.now() - lease.ttl * 1000 * KILL_PART;
@@ -125,12 +121,8 @@ async function runHolding(
       throw new CommandError(`cannot run ${program}: ${reasonOf(error)}`);
     })
     .finally(() => clearInterval(reports));
-  if (stop.aborted || killInMs() <= 0) {
-    const reason = lease.signal.aborted
-      ? reasonOf(lease.signal.reason)
-      : 'the lease was not renewed in time, or the watchdog was killed';
-    throw conflict(`stopped ${program}: ${reason}`);
-  }
+  if (stop.aborted || killInMs() <= 0)
+    throw conflict(`stopped ${program}: ${reasonOf(stop.reason ?? 'the lease was not renewed in time')}`);
   if (end === null) throw new CommandError(`stopped ${program}, because metadctl got a signal`);
   const status = typeof end === 'number' ? end : 128 + constants.signals[end];
   if (status !== 0) throw new CommandError(`${program} failed with exit status ${end}`, status);

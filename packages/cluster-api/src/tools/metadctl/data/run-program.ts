@@ -19,7 +19,7 @@ export interface ProgramRun {
   readonly env: Readonly<Record<string, string>>;
   /** Default: the program reads the standard input of this process. */
   readonly input?: string;
-  /** Has the same effect as a SIGTERM for this process. */
+  /** Has the same effect as a SIGTERM for this process. Until it is aborted, the grace time does not run out. */
   readonly stop?: AbortSignal;
   /** Gets the arguments for the program's `ProcessTree`. */
   readonly onStart?: (mark: string, pid: number) => void;
@@ -28,7 +28,8 @@ export interface ProgramRun {
 
 /**
  * Runs a program, and resolves to its exit code or its signal. Rejects if it can't be started. If this process gets a
- * signal meanwhile, it terminates the program and all its descendants, and resolves to null.
+ * signal meanwhile, it terminates the program and all its descendants, and resolves to null. The descendants of a
+ * program that dies from a signal are terminated too.
  */
 export async function runProgram(run: ProgramRun): Promise<number | NodeJS.Signals | null> {
   const received: NodeJS.Signals[] = [];
@@ -50,13 +51,13 @@ export async function runProgram(run: ProgramRun): Promise<number | NodeJS.Signa
     child.stdin?.on('error', () => undefined);
     child.stdin?.end(run.input);
     const end = await Promise.race([once(child, 'close'), interrupted.promise]);
-    if (typeof end !== 'string') return end[1] ?? end[0];
+    if (typeof end !== 'string' && end[1] === null) return end[0];
     const tree = new ProcessTree(`METAD_RUN=${id}`, child.pid);
-    tree.signal(end);
+    tree.signal(typeof end === 'string' ? end : 'SIGTERM');
     await awaitEnd(tree, run, () => received.length);
     child.stdin?.destroy();
     child.unref();
-    return null;
+    return typeof end === 'string' ? null : end[1];
   } finally {
     for (const name of SIGNALS) process.off(name, onSignal);
   }
@@ -65,7 +66,7 @@ export async function runProgram(run: ProgramRun): Promise<number | NodeJS.Signa
 /** Waits for the processes to end. Kills them after the grace time, or when another signal arrives. */
 async function awaitEnd(
   tree: ProcessTree,
-  { program, warn }: ProgramRun,
+  { program, warn, stop }: ProgramRun,
   signals: () => number,
 ): Promise<void> {
   const killAt = performance.now() + GRACE_MS;
@@ -75,7 +76,8 @@ async function awaitEnd(
   const counted = signals();
   if (tree.find().length === 0) return;
   process.stderr.write(`metadctl: waiting for ${program} to exit; a second signal kills it\n`);
-  while (tree.find().length > 0 && signals() === counted && performance.now() < killAt) await sleep(POLL_MS);
+  const hasTime = () => performance.now() < killAt || stop?.aborted === false;
+  while (tree.find().length > 0 && signals() === counted && hasTime()) await sleep(POLL_MS);
   const givenUpAt = performance.now() + KILL_WAIT_MS;
   while (tree.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
   const left = tree.find();

@@ -12,6 +12,8 @@ export interface Content {
   readonly path: string;
   /** The values at and below `path`. */
   readonly values: Values;
+  /** The paths of the values that belong to a lease. */
+  readonly leased: ReadonlySet<string>;
   /** A condition with this version fails if the content has changed since it was read. */
   readonly version: number;
 }
@@ -53,15 +55,18 @@ export async function readContent(
   path: string,
   signal: AbortSignal,
 ): Promise<Content> {
-  const values = new Map<string, string>();
+  const [values, leased] = [new Map<string, string>(), new Set<string>()];
   // The version of the first page; 0 until it arrives. Later pages may be newer, so a condition with this version also
   // notices a change during the reading.
   let version = 0;
-  for await (const [leaf, value] of client.data.leaves(path, { signal })) {
+  for await (const [leaf, value] of client.data.leaves(path, {
+    signal,
+    onLeased: (one) => leased.add(one),
+  })) {
     version ||= client.version;
     values.set(leaf, value);
   }
-  return { path, values, version };
+  return { path, values, leased, version };
 }
 
 /**

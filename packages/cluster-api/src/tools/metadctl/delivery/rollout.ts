@@ -250,6 +250,8 @@ function formatRollout(rollout: GateResult, flags: RolloutFlags): string {
     ...adviceOn(rollout, flags),
     STATES.some((state) => counts[state])
       ? summaryOf(rollout)
-      : `Version ${rollout.version} affects no host.`,
+      : flags.path === undefined
+        ? `Version ${rollout.version} affects no host.`
+        : `No host can read ${flags.path}.`,
   ].join('\n');
 }

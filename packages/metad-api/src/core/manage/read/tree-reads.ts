@@ -64,7 +64,6 @@ export const TREE_QUERY = z.object({
   hidden: SWITCH.describe(
     'Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children',
   ),
-  leased: SWITCH.describe('If false, return pages that omit the values that belong to a lease'),
   ...READ_QUERY,
 });
 
@@ -75,7 +74,6 @@ interface Page {
   /** The last path of the previous page. Null for the first page. */
   readonly after: string | null;
   readonly includesHidden: boolean;
-  readonly omitsLeased: boolean;
 }
 
 interface ReadOptions {
@@ -109,8 +107,8 @@ export async function readTree(kind: TreeKind, request: ReadRequest, parts: Mana
   if (lag !== null) return lag;
   if (selection === null) return NOT_FOUND;
   const { concerns } = selection;
-  // The notifications behind ETags and long polls omit changes of hidden values, and of a value's lease.
-  const isConditional = !page?.includesHidden && !page?.omitsLeased;
+  // The notifications behind ETags and long polls omit changes of hidden values.
+  const isConditional = !page?.includesHidden;
   if (isConditional && search !== null && isWait(search))
     await waitForChange(http, { format, concerns }, parts);
   const unchanged = (version: Version) =>
@@ -210,24 +208,24 @@ function* show(
 function* readPage(
   view: StateView,
   branch: Branch,
-  { limit, after, includesHidden, omitsLeased }: Page,
+  { limit, after, includesHidden }: Page,
   form: Form,
 ): Steps<TreeReadOutcome> {
   const reader = new LeafReader(includesHidden ? withHidden(view) : view, {
     maxLeaves: limit,
     maxBytes: MAX_PAGE_BYTES,
   });
-  const isPermanent = (path: string) => view.leases().ownerOf(path) === undefined;
-  const takes = omitsLeased && branch.tree === 'data' ? isPermanent : branch.takes;
-  const leaves = yield* reader.read({ ...branch, takes, as: null, after });
+  const leaves = yield* reader.read({ ...branch, as: null, after });
   const last = leaves.at(-1);
   if (last === undefined && after === null && branch.path !== ROOT) return refuse(NOT_FOUND);
   // Released clients refuse a whole page if one of its leaves is not a string. So a mapping target that is a list of
   // layers stays JSON text in `leaves`, and is repeated as a list in `layers`.
   const layered = branch.tree === 'mapping' ? leaves.filter(([, value]) => hasLayers(value)) : [];
   const layers = new Map(layered.map(([path, value]) => [path, targetsOf(value)]));
+  const leased = branch.tree === 'data' ? view.leases().ownedAmong(leaves.map(([path]) => path)) : [];
   const document = record({
     leaves: new Map<string, Document>(leaves),
+    ...(leased.length > 0 && { leased }),
     ...(layers.size === 0 ? {} : { layers }),
     ...(includesHidden && { includesHidden }),
     cursor: reader.isOverLimit && last !== undefined ? cursorOf(last[0]) : null,
@@ -238,29 +236,23 @@ function* readPage(
 }
 
 function readOptions(
-  { limit, cursor, version, hidden, leased }: ReadRequest['query'],
+  { limit, cursor, version, hidden }: ReadRequest['query'],
   path: string,
 ): Checked<ReadOptions> {
   const after = cursor === undefined ? ok(null) : readCursor(cursor, path);
   if (after.type === 'problem') return after;
   const includesHidden = hidden === 'true';
-  const omitsLeased = leased === 'false';
-  if (limit === undefined && after.value === null && !includesHidden && !omitsLeased) {
+  if (limit === undefined && after.value === null && !includesHidden) {
     return ok({ page: null, at: version === undefined ? null : versionOf(version) });
   }
   if (version !== undefined)
     return refuse(
       badRequest(
-        '"version" can\'t be combined with "limit", "cursor", "hidden" or "leased"; an earlier version is not available in pages, so read its branches separately',
+        '"version" can\'t be combined with "limit", "cursor" or "hidden"; an earlier version is not available in pages, so read its branches separately',
       ),
     );
   return ok({
-    page: {
-      limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES),
-      after: after.value,
-      includesHidden,
-      omitsLeased,
-    },
+    page: { limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES), after: after.value, includesHidden },
     at: null,
   });
 }

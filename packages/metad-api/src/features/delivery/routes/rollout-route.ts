@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
 import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/delivery.ts';
-import { badOption, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
+import { badOption, badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
 import {
   documentResponses,
   ensureReadable,
@@ -231,15 +231,22 @@ function* report(
   clusterRequests: ClusterRequests,
   options: RolloutOptions,
 ): Work<Checked<Report>> {
-  const [version, { states, byClaims }] = [versionOf(query.version), options];
+  const [version, { path }, { states, byClaims }] = [versionOf(query.version), query, options];
   const missing = findMissing(scan, query);
   if (missing !== null) return refuse(missing);
-  const goal = yield* Goal.read(scan, version, query.path);
+  const goal = yield* Goal.read(scan, version, path);
   const { counts, failingBefore, hosts, supersededBy } = yield* new Rollout(
     goal,
     clusterRequests,
     options,
   ).run();
+  const hasHosts = Object.values(counts).some(Boolean);
+  if (
+    path !== null &&
+    !hasHosts &&
+    scan.view.leavesPage('data', path, { after: null, limit: 1 }).length === 0
+  )
+    return refuse(badRequest(`${path} has neither data nor readers; pass a data path without /self or *`));
   const { applied: _, failed: __, ...countsWithoutClaims } = counts;
   const { unkept } = goal.timeline;
   const body = {

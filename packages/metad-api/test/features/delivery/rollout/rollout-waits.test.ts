@@ -116,6 +116,16 @@ test('a wait ends with a failure, with an overwrite, or at its timeout, and the 
   expect(await during(waiting)).toMatchObject({ complete: false, supersededBy: later });
 });
 
+test('a mistaken path does not pass as complete, but data without readers does', async () => {
+  const { node } = await shop();
+  const version = await node.write('PUT', '/v1/data/unread', 'x');
+  const statusAt = async (path: string) =>
+    (await node.manage('GET', `/v1/delivery${path}?version=${version}`)).status;
+  expect(await Promise.all(['/roles/wbe', '/self/role', '/roles/*', '/unread'].map(statusAt))).toEqual([
+    400, 400, 400, 200,
+  ]);
+});
+
 test.for([
   ['', 400, 'version'],
   ['?version=99', 410, 'there is no version 99 yet'],
