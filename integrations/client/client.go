@@ -39,6 +39,9 @@ type Options struct {
 	Wait time.Duration
 	// Backoff is the pause after failures. Default from 200 ms to 5 s.
 	Backoff Backoff
+	// SharedValues lets the values of a watch share their unchanged branches, which saves a copy of the whole value for each
+	// change. The caller must then not modify them.
+	SharedValues bool
 }
 
 // Client reads from the metadata ports of one cluster. It is safe for concurrent use.

@@ -38,6 +38,16 @@ func merged(target, patch any) any {
 	return result
 }
 
+func cloned(tree Tree) Tree {
+	result := maps.Clone(tree)
+	for name, member := range tree {
+		if branch, isTree := member.(Tree); isTree {
+			result[name] = cloned(branch)
+		}
+	}
+	return result
+}
+
 // ChangedPaths returns the sorted paths that differ between the values of two states, such as /hosts/i-7/ip, relative to the
 // watched path. A branch that was added or removed is listed once, without the paths below it.
 func ChangedPaths(before, after any) []string {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"metad/integrations/internal/fakenode"
 )
@@ -22,9 +23,26 @@ func enveloping(version int, base, fields string) fakenode.State {
 	}}
 }
 
-func TestPatchesGiveWholeValuesAndLeaveEarlierOnesUnchanged(t *testing.T) {
+func TestModifyingAValueDoesNotAffectLaterOnes(t *testing.T) {
+	node := fakenode.Start(t, enveloping(1, "", `"value":{"a":{"x":"1"},"keep":{"k":"2"}}`))
+	w := watchOf(t, node)
+	for version := 2; version <= 4; version++ {
+		state, err := w.Next(t.Context(), Claim{}, time.Minute)
+		want := Tree{"a": Tree{"x": fmt.Sprint(version - 1)}, "keep": Tree{"k": "2"}}
+		if err != nil || !reflect.DeepEqual(state.Value, want) {
+			t.Fatalf("got %v, %v; want %v", state.Value, err, want)
+		}
+		delete(state.Value.(Tree)["keep"].(Tree), "k")
+		state.Value.(Tree)["added"] = "3"
+		base := fmt.Sprint("c", version-1)
+		node.Set(enveloping(version, base, fmt.Sprintf(`"base":%q,"patch":{"a":{"x":"%d"}}`, base, version)))
+	}
+}
+
+func TestPatchesLeaveEarlierSharedValuesUnchanged(t *testing.T) {
 	node := fakenode.Start(t, enveloping(1, "", `"value":{"a":{"x":"1","y":"2"},"b":"3","keep":{"k":"4"}}`))
 	w := watchOf(t, node)
+	w.client.options.SharedValues = true
 	first, err := w.Read(t.Context(), Claim{})
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +70,8 @@ func TestAnUnusablePatchLeadsToAWholeRead(t *testing.T) {
 	}
 }
 
-// BenchmarkOneChangedValue compares a patch with a whole read of 20,000 values.
+// BenchmarkOneChangedValue compares a patch with a whole read of 20,000 values. Without SharedValues, a patch also
+// needs the copy.
 func BenchmarkOneChangedValue(b *testing.B) {
 	hosts := make([]string, 2000)
 	for i := range hosts {
@@ -71,6 +90,11 @@ func BenchmarkOneChangedValue(b *testing.B) {
 			}
 		})
 	}
+	b.Run("copy", func(b *testing.B) {
+		for b.Loop() {
+			cloned(base.Value.(Tree))
+		}
+	})
 }
 
 func TestChangedPathsOfValuesThatAreNotBothTrees(t *testing.T) {

@@ -18,8 +18,7 @@ const staleWait = 5 * time.Second
 const renewHeader = "X-Metad-Renew"
 
 // Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is bootstrapped again.
-// It downloads only what has changed, but returns whole values. They share their unchanged branches, so the
-// caller may keep them but must not modify them. It is not safe for concurrent use.
+// It downloads only what has changed, but returns whole values, which belong to the caller. It is not safe for concurrent use.
 type Watch struct {
 	client *Client
 	path   string
@@ -103,7 +102,16 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		w.client.options.Log.Warn("no node is up to date, so the metadata may be stale", "path", w.path, "version", best.Version)
 	}
 	w.last = *best
-	return best.State, nil
+	return w.export(), nil
+}
+
+// export returns the last state. A caller who modifies its value must not corrupt the base of the next patch.
+func (w *Watch) export() State {
+	state := w.last.State
+	if tree, isTree := state.Value.(Tree); isTree && !w.client.options.SharedValues {
+		state.Value = cloned(tree)
+	}
+	return state
 }
 
 func (w *Watch) readFrom(ctx context.Context, node *node, claim Claim) (snapshot, error) {
@@ -171,7 +179,7 @@ func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, ren
 			w.failures++
 		} else if !state.Stale && w.isProven {
 			w.last = state
-			return state.State, nil
+			return w.export(), nil
 		}
 	}
 	// The first failover has no pause.

@@ -64,7 +64,7 @@ func run(ctx context.Context, hangups <-chan os.Signal, args []string, stdout, s
 	if err != nil {
 		return exitBadConfig, err
 	}
-	nodes, err := client.New(client.Options{Nodes: settings.NodeURLs(), TLS: tls, Log: log})
+	nodes, err := client.New(client.Options{Nodes: settings.NodeURLs(), TLS: tls, Log: log, SharedValues: true})
 	if err != nil {
 		return exitBadConfig, err
 	}
