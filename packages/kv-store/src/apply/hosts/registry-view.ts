@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
-import { fileOwnersOf, ownerMerges, winningFiles } from '../../commands/profile.ts';
+import { fileOwnersOf, ownerMerges, profileNameOf, winningFiles } from '../../commands/profile.ts';
 import {
   type Binding,
   type Grant,
@@ -80,6 +80,8 @@ export interface PageSpan {
   readonly last: string | null;
 }
 
+const MAX_VERIFIED_PROFILES = 10_000;
+
 /** The name of a row that leads from an id, an instance id, a network, a profile or a VM to a host. */
 export function indexName(key: string, host: string): string {
   return `${encodeURIComponent(key)}/${host}`;
@@ -92,6 +94,8 @@ export function indexName(key: string, host: string): string {
  */
 export class RegistryView {
   readonly #statements: ReturnType<typeof prepareStatements>;
+  /** The last list of each profile's files that was verified, as text. */
+  readonly #verifiedFiles = new Map<string, string>();
 
   constructor(db: Database.Database) {
     this.#statements = prepareStatements(db);
@@ -195,9 +199,16 @@ export class RegistryView {
 
   /** The boot files that belong directly to a host or a profile, without their content. */
   files(owner: string): { readonly name: string; readonly version: Version }[] {
-    return this.#statements.files
-      .all(`${owner}/`, `${owner}0`)
-      .map(([name, version]) => ({ name: name.slice(owner.length + 1), version }));
+    const { files, unverifiedFiles } = this.#statements;
+    const range = [`${owner}/`, `${owner}0`] as const;
+    // A row's checksum covers its content, which is too large to read again for each host of a profile.
+    const isShared = profileNameOf(owner) !== null;
+    const rows = (isShared ? unverifiedFiles : files).all(...range);
+    if (isShared && this.#verifiedFiles.get(owner) !== rows.join()) {
+      if (this.#verifiedFiles.size >= MAX_VERIFIED_PROFILES) this.#verifiedFiles.clear();
+      this.#verifiedFiles.set(owner, files.all(...range).join());
+    }
+    return rows.map(([name, version]) => ({ name: name.slice(owner.length + 1), version }));
   }
 
   /** The boot files that a host's guest gets: its own, and those of its profiles. See `winningFiles`. */
@@ -275,6 +286,12 @@ export function mapsSeed(mapping: Grant['mapping']): boolean {
 }
 
 function prepareStatements(db: Database.Database) {
+  const filesIn = (table: string) =>
+    db
+      .prepare<[from: string, to: string], [name: string, version: Version]>(
+        `SELECT name, version FROM ${table} WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name`,
+      )
+      .raw();
   return {
     row: db.prepare<[kind: string, name: string], RecordRow>(
       'SELECT value, version, touched FROM registry WHERE kind = ? AND name = ?',
@@ -328,11 +345,8 @@ function prepareStatements(db: Database.Database) {
            AND name = (SELECT value ->> 'host' FROM registry WHERE kind = 'address' AND name = ?)`,
       )
       .pluck(),
-    files: db
-      .prepare<[from: string, to: string], [name: string, version: Version]>(
-        "SELECT name, version FROM registry WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name",
-      )
-      .raw(),
+    files: filesIn('registry'),
+    unverifiedFiles: filesIn('main.registry'),
     // `cloud-init` may be a key of the mapping, or a group of keys. At most one key on the way to the id is not hidden.
     seedKey: db
       .prepare<{ key: string; whole: string }, [path: string, target: string]>(

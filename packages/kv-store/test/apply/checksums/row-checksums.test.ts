@@ -139,6 +139,22 @@ test.for<[damage: string, read: (view: StateView) => unknown]>([
   }).toThrow(error);
 });
 
+test("a list of a profile's files is verified whenever it changes, and their content only when it is read", () => {
+  const file = stateWith(RAISE, { type: 'putProfile', name: 'p', files: [['user-data', 'YQ==']] });
+  const reader = StateDatabase.open(file);
+  onTestFinished(() => reader.close());
+  const list = () => reader.read((view) => view.registry().files('/profiles/p'));
+  const intact = list();
+  expect(intact).toMatchObject([{ name: 'user-data' }]);
+  edit(file, "UPDATE registry SET value = 'Yg==' WHERE kind = 'file'");
+  expect(list()).toEqual(intact);
+  const error = expect.objectContaining(MISMATCH);
+  expect(() => reader.read((view) => view.registry().file('/profiles/p', 'user-data'))).toThrow(error);
+  edit(file, "UPDATE registry SET value = 'YQ==', name = '/profiles/p/usdr-data' WHERE kind = 'file'");
+  expect(list).toThrow(error);
+  expect(list).toThrow(error);
+});
+
 test('a condition on any column finds the same rows in a view as in its table', () => {
   withDatabase(fullState(), (db) => {
     prepareVerifiedReads(db)();
