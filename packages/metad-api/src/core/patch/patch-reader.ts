@@ -80,6 +80,8 @@ export class PatchReader {
   readonly counts = Object.fromEntries(RESULTS.map((result) => [result, 0])) as PatchCounts;
   readonly #parts: ReaderParts;
   #shared: SharedReads | null = null;
+  /** The pages of the last patch that was built in a transaction. If they have missed, the next patch probably needs one too. */
+  #lastPages: SharedPages | null = null;
   /** The jobs that found the state ahead of the feed. Null while `#drain` is not running. */
   #queue: QueuedJob[] | null = null;
 
@@ -87,7 +89,7 @@ export class PatchReader {
     this.#parts = parts;
     // A repair can replace the data without a new version.
     parts.feed.listenFirst(() => {
-      this.#shared = null;
+      this.#shared = this.#lastPages = null;
     });
   }
 
@@ -105,7 +107,7 @@ export class PatchReader {
     const since = version(Math.max(base, copy.unchangedUntil));
     // The fast path needs no read transaction, which would cost more than all the rest.
     const shared = this.#shared?.version === feed.settledVersion ? this.#shared : null;
-    const known = shared && entitlements.known(client, shared.version);
+    const known = shared && !this.#lastPages?.hasMissed && entitlements.known(client, shared.version);
     if (shared && known) {
       const job = { query, client, base, since, entitlement: known };
       const pages = new SharedPages(shared, null);
@@ -136,7 +138,8 @@ export class PatchReader {
 
   #pagesOf(view: StateView): SharedPages {
     if (this.#shared?.version !== view.version()) this.#shared = new SharedReads(view);
-    return new SharedPages(this.#shared, view);
+    this.#lastPages = new SharedPages(this.#shared, view);
+    return this.#lastPages;
   }
 
   #enqueue(job: Job, requester: Requester): Promise<Answer | null> {
@@ -205,7 +208,6 @@ export class PatchReader {
     for (const part of parts) {
       if (steps > MAX_STEPS_AT_ONCE) return 'too_large';
       const patch = sourcePatchOf(part, { access, since, feed, pages });
-      pages.isIncomplete ||= patch === null;
       if (patch === null) return 'unknown_changes';
       steps += patch.steps;
       edits += patch.edits;

@@ -1,6 +1,5 @@
 import type { Leaf, Version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
-import { BoundedCache } from '../bounded-cache.ts';
 import type { Answer, Body } from '../http/answer.ts';
 import type { LeafPages } from '../view/leaf-reader.ts';
 
@@ -9,10 +8,31 @@ const MAX_CHARACTERS = 8 * 1024 * 1024;
 /** The estimated memory of a page or a leaf, besides its text. */
 export const OVERHEAD = 64;
 
+/** A cache that starts over when it is full. It lasts for only one version, so an LRU list would cost more than it saves. */
+class Memo<V> {
+  readonly #values = new Map<string, V>();
+  #weight = 0;
+
+  get(key: string): V | undefined {
+    return this.#values.get(key);
+  }
+
+  set(key: string, value: V, weight: number): void {
+    if (this.#weight + weight > MAX_CHARACTERS) {
+      this.#values.clear();
+      this.#weight = 0;
+    }
+    this.#values.set(key, value);
+    this.#weight += weight;
+  }
+}
+
 /** The leaves of a source that have changed since a version, and whether each one existed then. Some may be forbidden. */
 export interface SharedChanges {
   readonly id: number;
   readonly leaves: readonly (readonly [leaf: string, didExist: boolean])[];
+  /** Whether a patch of these changes was cached under a description of the rules. */
+  hasPatchOfRules: boolean;
 }
 
 /** The rendered edits of one source. */
@@ -36,12 +56,12 @@ export class SharedReads {
   readonly version: Version;
   /** The version of the last erase; 0 for none. */
   readonly erasedAt: number;
-  readonly changes = new BoundedCache<SharedChanges>({ maxWeight: MAX_CHARACTERS });
-  readonly patches = new BoundedCache<SourcePatch>({ maxWeight: MAX_CHARACTERS });
-  readonly answers = new BoundedCache<Answer>({ maxWeight: MAX_CHARACTERS });
+  readonly changes = new Memo<SharedChanges>();
+  readonly patches = new Memo<SourcePatch>();
+  readonly answers = new Memo<Answer>();
   /** Numbers the changes and the patches, for the keys of what is derived from them. */
   lastId = 0;
-  readonly pages = new BoundedCache<Leaf[]>({ maxWeight: MAX_CHARACTERS });
+  readonly pages = new Memo<Leaf[]>();
 
   constructor(view: StateView) {
     this.version = view.version();
@@ -52,8 +72,8 @@ export class SharedReads {
 /** Reads the data tree through the cache of `SharedReads`. */
 export class SharedPages implements LeafPages {
   readonly shared: SharedReads;
-  /** Whether a page was needed that is not cached, without a view to read it from. Any result is then wrong. */
-  isIncomplete = false;
+  /** Whether a patch or a page was not cached. */
+  hasMissed = false;
   readonly #view: LeafPages | null;
 
   /** The view must have the version of `shared`. */
@@ -62,15 +82,16 @@ export class SharedPages implements LeafPages {
     this.#view = view;
   }
 
-  get hasView(): boolean {
-    return this.#view !== null;
+  /** Whether something was missed without a view to read it from. Any result is then wrong. */
+  get isIncomplete(): boolean {
+    return this.hasMissed && this.#view === null;
   }
 
   leavesPage(...[tree, path, page]: Parameters<LeafPages['leavesPage']>): Leaf[] {
     const key = `${page.limit} ${path}//${page.after ?? ''}`;
     const known = this.shared.pages.get(key);
     if (known !== undefined) return known;
-    this.isIncomplete ||= this.#view === null;
+    this.hasMissed = true;
     if (this.#view === null) return [];
     const leaves = this.#view.leavesPage(tree, path, page);
     const size = leaves.reduce((sum, [leaf, value]) => sum + OVERHEAD + leaf.length + value.length, 0);

@@ -38,21 +38,24 @@ const FEW_LEAVES = 8;
 export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null {
   const { access, pages } = reading;
   const { shared } = pages;
-  const { id, leaves } = changesOf(part, reading);
+  const changes = changesOf(part, reading);
+  const { id, leaves, hasPatchOfRules } = changes;
   const keyOfRules = (): string =>
     id + JSON.stringify(part.targets.map((target) => describeRules(access.match(target))));
-  const ofRules = leaves.length > FEW_LEAVES ? shared.patches.get(keyOfRules()) : undefined;
+  const ofRules = hasPatchOfRules ? shared.patches.get(keyOfRules()) : undefined;
   if (ofRules !== undefined) return ofRules;
   const hidden: number[] = [];
   const readable = leaves.filter(([leaf], i) => access.allows(leaf) || !hidden.push(i));
   const keyOfLeaves = `${id} ${hidden.join()}`;
   const keep = (key: string, patch: SourcePatch): SourcePatch => {
+    changes.hasPatchOfRules ||= key !== keyOfLeaves;
     shared.patches.set(key, patch, 4 * OVERHEAD + key.length + patch.length);
     return patch;
   };
-  const known = shared.patches.get(keyOfLeaves) ?? shared.patches.get(keyOfRules());
+  const known = shared.patches.get(keyOfLeaves);
   if (known !== undefined) return leaves.length > FEW_LEAVES ? keep(keyOfRules(), known) : known;
-  if (!pages.hasView) return null;
+  pages.hasMissed = true;
+  if (pages.isIncomplete) return null;
   const difference = new Difference(part, access, pages);
   const isFound =
     readable.length <= PATCH_LIMITS.maxLeaves &&
@@ -74,7 +77,9 @@ export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null 
 
 function changesOf(part: Part, { access, since, feed, pages: { shared } }: Reading): SharedChanges {
   const { targets, below, hidesSelf } = part;
-  const searched = targets.flatMap((target) => access.searchPaths(target));
+  const searched: string[] = [];
+  // This runs for each client, and `flatMap` is slow.
+  for (const target of targets) for (const path of access.searchPaths(target)) searched.push(path);
   const key = JSON.stringify([since, below, hidesSelf, targets, searched]);
   const known = shared.changes.get(key);
   if (known !== undefined) return known;
@@ -85,7 +90,7 @@ function changesOf(part: Part, { access, since, feed, pages: { shared } }: Readi
     return false;
   });
   shared.lastId += 1;
-  const changes = { id: shared.lastId, leaves: [...existed] };
+  const changes = { id: shared.lastId, leaves: [...existed], hasPatchOfRules: false };
   shared.changes.set(key, changes, key.length + OVERHEAD * (1 + existed.size));
   return changes;
 }
