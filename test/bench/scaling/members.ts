@@ -30,6 +30,7 @@ export function membershipChangesOf(site: Site): Operation[] {
     const peer = { id, metadata, manage, cluster: port, dir, address: `127.0.0.1:${port}` };
     startNode(peer, ['--standby', ...site.flags]);
     peers.push(peer);
+    site.untilDone = () => untilReady(peer);
     await until(async () => (await statusOf(`${urlOf(manage)}/health`)) === 200, { what: 'a new node' });
     return peer;
   }
@@ -42,6 +43,7 @@ export function membershipChangesOf(site: Site): Operation[] {
     if (role === 'learner') await cluster.setVoters([1]);
     if (!(peer.id in (await membership()).nodes)) await cluster.addLearner(peer.id, peer.address);
     await untilReady(peer);
+    site.untilDone = null;
     if (role === 'voter') await cluster.setVoters([1, peer.id]);
     return peer;
   }

@@ -119,9 +119,12 @@ export async function startSite(dir: string, factor: number, scale: number) {
     from,
     /** Changes with each run, so that every write changes something. */
     run: 0,
+    /** Waits for the work that this run's operation leaves to the background. */
+    untilDone: null as (() => Promise<void>) | null,
     /** Begins a run. It changes one value in each shape, so that no read is served whole from a cache. */
     async nextRun(): Promise<void> {
       site.run += 1;
+      site.untilDone = null;
       const value = `run-${site.run}`;
       await put('data', { wide: { k0: value }, deep: { k0: value }, nodes: { [nameOf(0)]: { ip: value } } });
     },

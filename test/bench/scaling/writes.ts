@@ -44,7 +44,12 @@ function dataOf(site: Site): Operation[] {
     ...commands(['put /scratch --yes -f {}'], () => wideFile(site)),
     ...commands(['put /nodes/*/rack {} --yes', 'put /nodes/*/zone {} --where role=db --yes'], () => site.run),
     ...commands(['delete /scratch --yes', 'edit /scratch --yes', 'undo {} --yes'], writeWide),
-    ...commands(['delete /pairs/*/a --yes'], () => put('data/pairs', treeOf(site.size('values'), () => ({ a: '1', b: '2' })))),
+    ...commands(['delete /pairs/*/a --yes'], () =>
+      put(
+        'data/pairs',
+        treeOf(site.size('values'), () => ({ a: '1', b: '2' })),
+      ),
+    ),
     ...commands(['apply --yes {}'], () => {
       const rows = listOf(site.size('hosts'), (n) => `${nameOf(n)},${addressOf(n)},${site.run}\n`);
       return site.file('hosts.csv', `name,ip,rack\n${rows.join('')}`);

@@ -70,6 +70,7 @@ async function measure(site: Site, [name, prepare]: Operation, passes: number): 
     writeFileSync(`/proc/${node.child.pid}/clear_refs`, '5');
     const [ms, mib] = [clock.ms(), residentMib(node).now];
     const client = await run(site, name, input);
+    await site.untilDone?.();
     await clock.untilIdle();
     costs.push({
       ms: clock.ms() - ms + client.ms,
