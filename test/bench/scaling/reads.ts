@@ -1,6 +1,8 @@
 // The operations that leave the data as it is. They run first, because large writes displace the long history.
 
 import { hash } from 'node:crypto';
+import type { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { calling, commands, each, type Operation, run } from './operation.ts';
 import { GUEST, type Site } from './site.ts';
 
@@ -76,7 +78,7 @@ function methodsOf(site: Site): Operation[] {
     ...calling('leases.list gateways.list gateways.status credentials.list credentials.whoami'),
     ...calling('cluster.status cluster.members cluster.metrics cluster.invitations cluster.lastBackup'),
     ...calling('cluster.takeSnapshot cluster.compare cluster.shrink cluster.backup'),
-    ...calling('cluster.withBackup', (body: AsyncIterable<Buffer>) => Array.fromAsync(body, () => null)),
+    ...calling('cluster.withBackup', (body: Readable) => finished(body.resume())),
     ...calling('cluster.debug', 100),
     ...calling('mappingIn', 'default'),
     ...calling('networks.get', 'n0'),

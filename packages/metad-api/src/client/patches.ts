@@ -66,10 +66,11 @@ function merged(target: MetadataValue | undefined, patch: MetadataValue): Metada
   const added = [...edits.keys()].filter((name) => !Object.hasOwn(old, name));
   const names = added.length === 0 ? Object.keys(old) : [...Object.keys(old), ...added].sort();
   // Without a prototype, `__proto__` is an ordinary name.
-  const result: Record<string, MetadataValue> = Object.create(null);
-  for (const name of names) {
-    const value = edits.has(name) ? edits.get(name) : old[name];
-    if (value !== undefined) result[name] = value;
+  const result: Record<string, MetadataValue | undefined> = Object.create(null);
+  for (const name of names) result[name] = old[name];
+  for (const [name, value] of edits) {
+    if (value === undefined) delete result[name];
+    else result[name] = value;
   }
   return Object.freeze(Object.setPrototypeOf(result, Object.prototype));
 }
