@@ -2,8 +2,8 @@ import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { isLong, isShortPass, SHORT_PASS } from './effort.ts';
-import { SLOW_IN_PACKAGES } from './parts.ts';
+import { isLong, isShortPass, SHORT_PASS } from './runner/effort.ts';
+import { SLOW_IN_PACKAGES } from './runner/parts.ts';
 
 // A terminal that is set up for a cluster, as in the README, must not direct the tests to it.
 for (const name of Object.keys(process.env)) if (name.startsWith('METADCTL_')) delete process.env[name];
@@ -85,10 +85,10 @@ const ALONE: TestProjectInlineConfiguration = {
 export default defineConfig({
   root: new URL('..', import.meta.url).pathname,
   test: {
-    globalSetup: './test/build-programs.ts',
+    globalSetup: './test/runner/build-programs.ts',
     setupFiles: [
-      './test/seed-properties.ts',
-      ...(process.env.NODE_V8_COVERAGE ? ['./test/save-coverage.ts'] : []),
+      './test/runner/seed-properties.ts',
+      ...(process.env.NODE_V8_COVERAGE ? ['./test/runner/save-coverage.ts'] : []),
     ],
     // Generous limits: tests wait for conditions, never for a fixed time.
     testTimeout: isLong ? 1_200_000 : 180_000,
@@ -105,7 +105,7 @@ export default defineConfig({
     // May exceed the number of processors, because many tests wait for an election or a start.
     maxWorkers: 4,
     // `minimal` prints only failures, each with what its test has logged.
-    reporters: ['minimal', './test/progress-reporter.ts', './test/summary-reporter.ts'],
+    reporters: ['minimal', './test/runner/progress-reporter.ts', './test/runner/summary-reporter.ts'],
     projects: [...(isShortPass ? [SHORT_PASS_PROJECT] : PROJECTS), ALONE],
   },
 });

@@ -36,7 +36,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "names=$(node test/run.ts "$SUITE" --list)" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(node test/runner/run.ts "$SUITE" --list)" >>"$GITHUB_OUTPUT"
 
   test:
     needs: parts

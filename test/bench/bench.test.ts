@@ -3,12 +3,12 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
-import { isShortPass } from '../effort.ts';
 import { whyNoSlowDisks } from '../faults/causes/slow-nodes.ts';
 import { missingGo } from '../harness/agent.ts';
 import { whyNoHypervisor } from '../harness/hypervisor.ts';
 import { whyNoPreviousRelease } from '../harness/previous-release.ts';
-import { LINUX_ONLY, LONG_ONLY } from '../skips.ts';
+import { isShortPass } from '../runner/effort.ts';
+import { LINUX_ONLY, LONG_ONLY } from '../runner/skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
 const TINY = ['--scale', '0.001', '--seconds', '0.1', '--passes', '1'];

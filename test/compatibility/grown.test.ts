@@ -8,7 +8,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../harness/comparison.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import { readReleases } from './release.ts';
 import { TOKEN, TOKEN_FLAGS } from './sample-state.ts';
 

@@ -1,6 +1,6 @@
 import { beforeAll, describe, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import { loadCases } from './case-format.ts';
 import { Nodes } from './nodes.ts';
 import { replayCase } from './replay.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 
 /** The browser on the PATH, or undefined. Nothing is downloaded. */
 export function findProgram(name: string): string | undefined {

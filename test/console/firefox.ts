@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
-import { isLong } from '../effort.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
+import { isLong } from '../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../runner/skips.ts';
 import { findProgram, LAUNCH_LIMIT_MS } from './chromium.ts';
 
 const FIREFOX = findProgram('firefox-esr');

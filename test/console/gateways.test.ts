@@ -11,7 +11,7 @@ import { GO_LIMIT_MS } from '../harness/go.ts';
 import { FILE, Hypervisor, whyNoHypervisor } from '../harness/hypervisor.ts';
 import { metadctl, metadctlOk } from '../harness/metadctl.ts';
 import { writeManageCertificate } from '../harness/test-gateway.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { CHROMIUM, LAUNCH_LIMIT_MS, launchChromium } from './chromium.ts';
 import { PATIENT, Tab } from './tab.ts';
 

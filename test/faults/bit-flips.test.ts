@@ -1,12 +1,12 @@
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
-import { SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { compareThrough, lastRepairOf } from '../harness/comparison.ts';
 import { stateFileOf } from '../harness/disks.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { SEED } from '../runner/effort.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import {
   type Damage,
   inAppliedIndex,

@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { type Reply, send, versionOf } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { datingError, WallClocks } from './causes/wall-clocks.ts';
 import { SHORT_LOG } from './kill-loop.ts';

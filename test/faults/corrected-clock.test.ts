@@ -7,7 +7,7 @@ import { metadctl } from '../harness/metadctl.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { datingError, WallClocks } from './causes/wall-clocks.ts';
 

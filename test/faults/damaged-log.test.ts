@@ -5,14 +5,14 @@ import { setTimeout } from 'node:timers/promises';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { syncFile } from '../../packages/kv-store/src/files/durable-file.ts';
-import { isLong, SEED } from '../effort.ts';
 import { Cluster } from '../harness/cluster.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../harness/metadctl.ts';
 import { buildPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { isLong, SEED } from '../runner/effort.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { readWal, WAL_HEADER_BYTES } from '../simulation/wal-file.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
 import { type FileSystem, PowerLoss, whyNoPowerLoss } from './causes/power-loss.ts';
 
 // Node 3 is down while nodes 1 and 2 acknowledge writes and lose power. Then a file of node 2 is damaged. In the worst

@@ -8,7 +8,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { json, type Reply } from '../harness/http.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { agreedContent } from './load/agreement.ts';
 import { Load } from './load/load.ts';

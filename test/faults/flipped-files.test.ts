@@ -25,8 +25,8 @@ import {
   writeSynced,
 } from '../../packages/kv-store/test/support/fixtures.ts';
 import { giveOldLayout } from '../../packages/kv-store/test/support/old-states.ts';
-import { isLong, SEED } from '../effort.ts';
 import { Database } from '../harness/sqlite.ts';
+import { isLong, SEED } from '../runner/effort.ts';
 import { type Damage, inFreeList, inHeader, inText, inTree, kindsOfPages } from './flips/damage.ts';
 import { lostRows, type Tables, tablesOf } from './flips/tables.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { encodeCommand, Store, writeOf } from '@metad/kv-store';
 import { type Entry, type LogIndex, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 
 // A store on a full disk refuses changes until there is space, and must then continue as if nothing had

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { FAULT_ROUNDS, isShortPass, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { EXAMPLES, findObstacle } from '../harness/example-proxy.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
+import { FAULT_ROUNDS, isShortPass, SEED } from '../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../runner/skips.ts';
 import { whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { findViolations, showsState } from './guests/checker.ts';
 import { FaultySite } from './guests/site.ts';

@@ -7,7 +7,7 @@ import { type Cluster, useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { compilePreload } from './causes/preload.ts';
 
 // What check health says of real nodes. packages/cluster-api/test/tools/shared/health.test.ts has the table of all cases.

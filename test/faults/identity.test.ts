@@ -6,7 +6,7 @@ import { KEY_FOLDER } from '../../packages/cluster-api/src/server/node/signing/o
 import { useCluster } from '../harness/cluster.ts';
 import { askToken, decoded, keySetOf, verified } from '../harness/identity-verifier.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import { startLearner } from './learner.ts';
 
 const HOSTS = Array.from({ length: 100 }, (_, i) => ({ name: `host-${i}`, address: `10.0.0.${i + 1}` }));

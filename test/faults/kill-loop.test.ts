@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FAULT_ROUNDS as rounds, SEED } from '../effort.ts';
 import { expectNoFalseAlarm } from '../harness/comparison.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
+import { FAULT_ROUNDS as rounds, SEED } from '../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../runner/skips.ts';
 import { ROUND_LIMIT_MS, useFaultyCluster } from './faulty-cluster.ts';
 import { KillLoop } from './kill-loop.ts';
 

@@ -4,7 +4,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
 import { macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';
-import { LINUX_ONLY, LONG_ONLY, skipFor } from '../skips.ts';
+import { LINUX_ONLY, LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { FaultySite, LEARNER } from './guests/site.ts';
 
 const OPTIONS = { ...LINUX_ONLY, ...skipFor(missingGo), ...LONG_ONLY, timeout: GO_LIMIT_MS };

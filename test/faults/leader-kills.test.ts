@@ -1,8 +1,8 @@
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, test } from 'vitest';
-import { FAULT_ROUNDS, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm, OFTEN_COMPARED } from '../harness/comparison.ts';
+import { FAULT_ROUNDS, SEED } from '../runner/effort.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { untilHighestLevel } from './feature-level.ts';
 import { Failovers } from './leaders/failovers.ts';

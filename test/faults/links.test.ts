@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
 import { agreedState, useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { isLong } from '../runner/effort.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { untilHighestLevel } from './feature-level.ts';
 import { allowReader } from './load/requests.ts';

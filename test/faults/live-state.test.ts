@@ -4,12 +4,12 @@ import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong, SEED } from '../effort.ts';
 import { Cluster, useCluster } from '../harness/cluster.ts';
 import { metadctl, metadctlOk } from '../harness/metadctl.ts';
 import { Database } from '../harness/sqlite.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LINUX_ONLY, skipFor } from '../skips.ts';
+import { isLong, SEED } from '../runner/effort.ts';
+import { LINUX_ONLY, skipFor } from '../runner/skips.ts';
 import { commandsIn } from '../system/document.ts';
 import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { FAULT_ROUNDS, isShortPass, SEED } from '../effort.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../harness/comparison.ts';
 import { buildPreviousRelease, PREVIOUS_RELEASE, whyNoPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
+import { FAULT_ROUNDS, isShortPass, SEED } from '../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../runner/skips.ts';
 import type { Fault } from './causes/faults.ts';
 import type { PeerNetwork } from './causes/peer-network.ts';
 import { ROUND_LIMIT_MS, useFaultyCluster } from './faulty-cluster.ts';

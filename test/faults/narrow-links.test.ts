@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { isShortPass } from '../effort.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY, LONG_RUN, skipFor } from '../skips.ts';
+import { isShortPass } from '../runner/effort.ts';
+import { LONG_ONLY, LONG_RUN, skipFor } from '../runner/skips.ts';
 import { startInvited, startLearner } from './learner.ts';
 import { largeBody, writeLarge } from './slow/large-write.ts';
 import { metricOf, startVoters } from './slow/voters.ts';

@@ -2,7 +2,7 @@ import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { Guest } from './owners/guest.ts';
 import { type Address, findViolations } from './owners/oracle.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { SHORT_LOG } from './kill-loop.ts';
 import { Load } from './load/load.ts';

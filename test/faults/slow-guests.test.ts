@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { isShortPass } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { EXAMPLES, findObstacle, startProxy } from '../harness/example-proxy.ts';
@@ -8,7 +7,8 @@ import { GO_LIMIT_MS } from '../harness/go.ts';
 import { macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { isShortPass } from '../runner/effort.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { SlowNodes, whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { FaultySite, VOTERS } from './guests/site.ts';
 

@@ -1,12 +1,12 @@
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { isLong, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { whyNoPreviousRelease } from '../harness/previous-release.ts';
 import { METAD } from '../harness/script-process.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
+import { isLong, SEED } from '../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../runner/skips.ts';
 import { SLOW_CAUSES, whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { FaultySite, LEARNER, VOTERS } from './guests/site.ts';
 import { serverAt, slowNodesIn } from './slow/observations.ts';

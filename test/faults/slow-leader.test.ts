@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../harness/write-stream.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { SLOW_CAUSES, whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { PATIENT } from './load/strict-load.ts';
 import { metricOf, slowCause, startVoters } from './slow/voters.ts';

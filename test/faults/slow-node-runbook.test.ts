@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { metadctl, metadctlOk } from '../harness/metadctl.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { SlowDisks } from './causes/slow-disks.ts';
 

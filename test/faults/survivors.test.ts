@@ -23,12 +23,12 @@ import {
   writeSynced,
 } from '../../packages/kv-store/test/support/fixtures.ts';
 import { clusterEntry, copyOf } from '../../packages/kv-store/test/support/repairs.ts';
-import { isLong, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { metadctl, metadctlOk, metadctlWith } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { isLong, SEED } from '../runner/effort.ts';
+import { skipFor } from '../runner/skips.ts';
 import { WAL_HEADER_BYTES } from '../simulation/wal-file.ts';
-import { skipFor } from '../skips.ts';
 import { commandsIn } from '../system/document.ts';
 import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 

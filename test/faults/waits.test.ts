@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { FAULT_ROUNDS as rounds, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm, OFTEN_COMPARED } from '../harness/comparison.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_RUN, skipFor } from '../skips.ts';
+import { FAULT_ROUNDS as rounds, SEED } from '../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../runner/skips.ts';
 import type { Fault } from './causes/faults.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { untilHighestLevel } from './feature-level.ts';

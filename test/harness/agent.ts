@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as go from '../../release/go.ts';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 import { buildPreviousRelease, PREVIOUS_RELEASE } from './previous-release.ts';
 
 const CACHE = join(ROOT, 'node_modules/.cache/agent');

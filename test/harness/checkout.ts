@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 import { testEnvironment } from './script-process.ts';
 
 /** A folder outside the checkout. It is not in TMPDIR, because /dev/shm often forbids running programs. */

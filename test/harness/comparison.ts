@@ -1,6 +1,6 @@
 import type { Comparison } from '@metad/metad-api/client';
 import { expect } from 'vitest';
-import { isLong } from '../effort.ts';
+import { isLong } from '../runner/effort.ts';
 import type { Cluster } from './cluster.ts';
 import { json } from './http.ts';
 import { waitUntil } from './wait-until.ts';

@@ -3,7 +3,7 @@ import { globSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { GO_ENV, MODULE, PROVIDER_PACKAGE, pathOf } from '../../release/go.ts';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 
 export const GO_LIMIT_MS = 10 * 60_000;
 /** Go runs its test programs from here. The TMPDIR of the tests is in /dev/shm, which often forbids that. */

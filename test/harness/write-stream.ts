@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CLIENT_PAUSE_MS } from '../effort.ts';
+import { CLIENT_PAUSE_MS } from '../runner/effort.ts';
 import { send } from './http.ts';
 import type { NodeSet } from './node-set.ts';
 

@@ -7,8 +7,8 @@ import { Guest } from '../harness/agent-guest.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { ROOT } from '../parts.ts';
-import { LINUX_ONLY, skipFor } from '../skips.ts';
+import { ROOT } from '../runner/parts.ts';
+import { LINUX_ONLY, skipFor } from '../runner/skips.ts';
 import { read } from './markdown.ts';
 
 // Follows the page with a node and two agents. `vitest -u` writes the output of its commands into it.

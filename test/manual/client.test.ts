@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { MetadClient, MetadManageClient } from '../../packages/metad-api/src/client/index.ts';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 import { read, sectionsWithoutRepeats } from './markdown.ts';
 
 // Makes docs/client-reference.md. The names of methods come from real clients, and their descriptions from the comments in

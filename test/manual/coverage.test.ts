@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NETWORK_SETTINGS } from '../../packages/metad-api/src/client/network-settings.ts';
 import { buildAgent, missingGo } from '../harness/agent.ts';
-import { ROOT } from '../parts.ts';
-import { skipFor } from '../skips.ts';
+import { ROOT } from '../runner/parts.ts';
+import { skipFor } from '../runner/skips.ts';
 import { read, table, withGenerated } from './markdown.ts';
 
 // Fails if a public name is missing from its page. Routes, the settings of nodes, and the options of metadctl and of the

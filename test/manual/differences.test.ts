@@ -3,7 +3,7 @@ import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/core/settin
 import { loadCases } from '../conformance/case-format.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { type Reply, send } from '../harness/http.ts';
-import { LINUX_ONLY } from '../skips.ts';
+import { LINUX_ONLY } from '../runner/skips.ts';
 import { constant } from './constants.ts';
 import { read } from './markdown.ts';
 

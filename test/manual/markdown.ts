@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../parts.ts';
 import { anchorsOf } from '../repository/file-rules.ts';
+import { ROOT } from '../runner/parts.ts';
 
 export type Row = readonly string[];
 

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT } from '../../packages/cluster-api/src/tools/metadctl/framework/command-error.ts';
 import { type ListedCommand, listedCommands } from '../harness/metadctl-commands.ts';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 import { sectionsWithoutRepeats } from './markdown.ts';
 
 // Makes docs/metadctl.md from the program. To update it:

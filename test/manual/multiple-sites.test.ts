@@ -10,7 +10,7 @@ import { macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { read, stepsIn } from './markdown.ts';
 
 // Follows the page with its settings and distances. The guests are behind a gateway at site C.

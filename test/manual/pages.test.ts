@@ -1,9 +1,9 @@
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { ROOT } from '../parts.ts';
 import { anchorsOf } from '../repository/file-rules.ts';
 import { readFiles } from '../repository/rule.ts';
+import { ROOT } from '../runner/parts.ts';
 import { limitTables } from './limits.ts';
 import { read, table, withGenerated } from './markdown.ts';
 

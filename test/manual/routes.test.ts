@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 import { read } from './markdown.ts';
 
 // Generates two files of docs/openapi from the OpenAPI documents of one node, because only a node has all routes of both

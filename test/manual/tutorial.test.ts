@@ -6,8 +6,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { releasePorts, reserveRow } from '../harness/ports.ts';
 import { testEnvironment } from '../harness/script-process.ts';
-import { ROOT } from '../parts.ts';
-import { skipFor } from '../skips.ts';
+import { ROOT } from '../runner/parts.ts';
+import { skipFor } from '../runner/skips.ts';
 import { patternOf, read, stepsIn } from './markdown.ts';
 
 // Types the tutorial into one shell, with other ports, and compares the output.

@@ -3,7 +3,7 @@ import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import fc from 'fast-check';
-import { SEED } from '../effort.ts';
+import { SEED } from '../runner/effort.ts';
 import { MAX_PROPERTY_CASES } from './scope.ts';
 
 /*

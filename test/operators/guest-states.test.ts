@@ -10,7 +10,7 @@ import type {
 } from '../../packages/metad-api/src/client/delivery-states.ts';
 import { ObservedNode } from '../../packages/metad-api/test/support/observed-nodes.ts';
 import { PROXY, viaProxy } from '../../packages/metad-api/test/support/tenant-node.ts';
-import { isLong } from '../effort.ts';
+import { isLong } from '../runner/effort.ts';
 
 // Guests of two tenants ask three nodes, under random settings. After each step, /v1/states, /v1/guests, the host list,
 // health and the metrics must all say what the guests got.

@@ -5,8 +5,8 @@ import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/fr
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
 import type { ChangePage } from '../../packages/metad-api/src/client/documents.ts';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
-import { isLong, seeds } from '../effort.ts';
-import { waitFor } from '../wait-for.ts';
+import { waitFor } from '../harness/wait-for.ts';
+import { isLong, seeds } from '../runner/effort.ts';
 import { expectMoved, GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';
 import { type Command, commands, GUARDED, IPS, NETWORKS, openings } from './random-commands.ts';
 import { headersOf, InProcessSite, warningsIn } from './site.ts';

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
+import { isLong } from '../runner/effort.ts';
 import { MUTANTS } from './mutants/catalogue.ts';
 
 /** A long run tests all mutants. Otherwise a sample shows that the simulator still works. */

@@ -11,7 +11,7 @@ import {
   simulate,
 } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { isLong, seeds } from '../effort.ts';
+import { isLong, seeds } from '../runner/effort.ts';
 
 const VOTERS = 5;
 const LEARNERS = 50;

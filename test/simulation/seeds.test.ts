@@ -1,6 +1,6 @@
 import { Coverage, simulate } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { isLong, seeds } from '../effort.ts';
+import { isLong, seeds } from '../runner/effort.ts';
 
 /** `npm run simulate -- --seeds 10000` runs more seeds, on all cores. */
 const SEEDS = seeds(isLong ? 1000 : 40);

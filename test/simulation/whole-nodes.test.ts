@@ -5,8 +5,8 @@ import {
   simulate,
 } from '@metad/raft-core/simulation';
 import { expect, test } from 'vitest';
-import { isLong, seeds } from '../effort.ts';
-import { LONG_ONLY } from '../skips.ts';
+import { isLong, seeds } from '../runner/effort.ts';
+import { LONG_ONLY } from '../runner/skips.ts';
 import { openFileStore } from './file-store.ts';
 
 /** Enough for the minimum counts below. */

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
 import { whyNoHypervisor } from '../harness/hypervisor.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { LONG_ONLY, skipFor } from '../skips.ts';
+import { isLong } from '../runner/effort.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 import { SoakSite } from './site.ts';
 import { RECOMMENDED_MIB, soak } from './soak.ts';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { missingGo } from '../harness/agent.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { bootCommand, GUEST_TOOLS, loginCommand, serveGuest } from './guest.ts';

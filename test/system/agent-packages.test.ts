@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { VERSION } from '../../release/workspace.mjs';
 import { missingGo } from '../harness/agent.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { Machines } from './machines.ts';

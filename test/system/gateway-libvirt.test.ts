@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest';
 import { missingGo } from '../harness/agent.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { APT_INSTALL } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { BOOT_LIMIT_MS, emulated, HYPERVISOR, HYPERVISOR_PACKAGES, Lan, NODES } from './hypervisor.ts';

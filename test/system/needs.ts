@@ -1,4 +1,4 @@
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { sh } from './shell.ts';
 
 /** Options that skip a test or a suite unless these programs are on the PATH. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Program } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { BUCKET, type Keys, type S3Server, signedCurl } from './s3-server.ts';
 import { sh } from './shell.ts';
 

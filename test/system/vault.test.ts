@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { compilePreload } from '../faults/causes/preload.ts';
-import { skipFor } from '../skips.ts';
+import { skipFor } from '../runner/skips.ts';
 import { install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { ROOT, sh } from './shell.ts';

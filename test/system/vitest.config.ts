@@ -7,11 +7,11 @@ export default defineConfig({
   root: new URL('../..', import.meta.url).pathname,
   test: {
     include: ['test/system/**/*.test.ts'],
-    globalSetup: './test/build-programs.ts',
+    globalSetup: './test/runner/build-programs.ts',
     testTimeout: TIMEOUT_MS,
     hookTimeout: TIMEOUT_MS,
     // Only one of them can use apt at a time.
     fileParallelism: false,
-    reporters: ['verbose', './test/summary-reporter.ts'],
+    reporters: ['verbose', './test/runner/summary-reporter.ts'],
   },
 });

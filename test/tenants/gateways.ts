@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { onTestFinished } from 'vitest';
 import { BUILD_FLAGS } from '../../release/go.ts';
 import { runGo } from '../harness/go.ts';
-import { ROOT } from '../parts.ts';
+import { ROOT } from '../runner/parts.ts';
 
 // Runs the decision code of metad-gateway: see integrations/gateway/decisions_test.go.
 

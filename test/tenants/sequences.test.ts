@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
-import { ROOT } from '../parts.ts';
-import { skipFor } from '../skips.ts';
+import { isLong } from '../runner/effort.ts';
+import { ROOT } from '../runner/parts.ts';
+import { skipFor } from '../runner/skips.ts';
 import { checkHealth, checkReads, checkTaps, checkWarnings, EXCEPTIONS } from './checks.ts';
 import { GATEWAYS } from './cluster-states.ts';
 import { startGateways } from './gateways.ts';

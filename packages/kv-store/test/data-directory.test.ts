@@ -4,7 +4,7 @@ import { logIndex } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong, SEED } from '../../../test/effort.ts';
+import { isLong, SEED } from '../../../test/runner/effort.ts';
 import { Store } from '../src/store.ts';
 import {
   blank,

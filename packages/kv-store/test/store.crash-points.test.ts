@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type Entry, logIndex, term, unreachable } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../test/effort.ts';
+import { isLong } from '../../../test/runner/effort.ts';
 import { Store, type StoreStep } from '../src/store.ts';
 import { commandEntry, put, temporaryDirectory, writeSynced } from './support/fixtures.ts';
 import { receiveFrom } from './support/repairs.ts';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { skipFor } from '../../../test/skips.ts';
+import { skipFor } from '../../../test/runner/skips.ts';
 import { STATE_CONNECTION, STATE_FORMAT } from '../src/apply/tables/state-schema.ts';
 import { openForWriting } from '../src/files/database.ts';
 import { LOG_CONNECTION, LOG_FORMAT } from '../src/log/log-schema.ts';

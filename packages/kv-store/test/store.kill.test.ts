@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../test/effort.ts';
+import { isLong } from '../../../test/runner/effort.ts';
 import { Store } from '../src/store.ts';
 import { verifyDataDirectory } from '../src/verify-directory.ts';
 import { busyScript } from './support/child.ts';

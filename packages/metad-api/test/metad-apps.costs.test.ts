@@ -2,7 +2,7 @@ import { writeOf } from '@metad/kv-store';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hostOf, SHARED_PATH, SHARED_VALUES } from '../../../examples/learner-capacity/fleet.ts';
-import { recordStatements } from '../../../test/statements.ts';
+import { recordStatements } from '../../../test/harness/statements.ts';
 import { addGateway } from './support/test-gateway.ts';
 import { TestNode } from './support/test-node.ts';
 

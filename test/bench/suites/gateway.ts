@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from '../../harness/hypervisor.ts';
-import { ROOT } from '../../parts.ts';
+import { ROOT } from '../../runner/parts.ts';
 import { median, until } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import type { Job, Throughput } from '../programs/gateway-load.ts';

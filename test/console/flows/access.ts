@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { type Stage, TOKEN } from '../stage.ts';
 
 /** Signing in, what each token is offered, and masking. */

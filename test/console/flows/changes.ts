@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import type { Stage } from '../stage.ts';
 import { PATIENT, RED } from '../tab.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { CLUSTER_TOKEN, type Stage } from '../stage.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import type { Stage } from '../stage.ts';
 
 /** The list of hosts. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { json } from '../../harness/http.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { USER_DATA } from '../shop.ts';
 import type { Stage } from '../stage.ts';
 

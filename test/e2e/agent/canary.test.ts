@@ -8,7 +8,7 @@ import { EXAMPLES, findObstacle } from '../../harness/example-proxy.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 

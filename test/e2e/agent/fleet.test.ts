@@ -2,14 +2,14 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY, skipFor } from '../../skips.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
+import { LINUX_ONLY, skipFor } from '../../runner/skips.ts';
 
 // Agents of two tenants follow a counter, while nodes and agents are killed, a learner lags, and the cluster is restored.
 

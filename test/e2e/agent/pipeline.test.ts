@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY, skipFor } from '../../skips.ts';
+import { isLong } from '../../runner/effort.ts';
+import { LINUX_ONLY, skipFor } from '../../runner/skips.ts';
 import { commandsIn } from '../../system/document.ts';
 
 const cluster = useCluster();

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY, skipFor } from '../../skips.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
+import { LINUX_ONLY, skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const words = (line: string) => [...line.split(' '), ...cluster.endpoints(1)];

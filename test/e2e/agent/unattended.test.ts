@@ -2,11 +2,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
-import { LINUX_ONLY, skipFor } from '../../skips.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
+import { LINUX_ONLY, skipFor } from '../../runner/skips.ts';
 import { type Fault, Operator, type Step } from './unattended/operator.ts';
 import { BRANCHES, MACHINES_WITH_HOST, Tenant, WRITES } from './unattended/tenant.ts';
 

@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong, isShortPass } from '../../effort.ts';
 import { buildPreviousProgram, missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -7,7 +6,8 @@ import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY, LONG_RUN, skipFor } from '../../skips.ts';
+import { isLong, isShortPass } from '../../runner/effort.ts';
+import { LINUX_ONLY, LONG_RUN, skipFor } from '../../runner/skips.ts';
 
 const NODES = [1, 2, 3];
 const cluster = useCluster();

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MetadataState, MetadClient, type MetadManageClient } from '@metad/metad-api/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { isLong } from '../../runner/effort.ts';
 import { ConfdClient } from './confd-client.ts';
 
 // Clients against nodes that are killed, stopped and paused. Each test leaves all nodes running.

@@ -5,9 +5,9 @@ import { json, type Reply, type Request, send } from '../../harness/http.ts';
 import { checkAnswer, type Description, type Operation, schemaOf } from '../../harness/openapi.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { read } from '../../manual/markdown.ts';
-import { ROOT } from '../../parts.ts';
 import { readFiles, sourcesIn } from '../../repository/rule.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { LINUX_ONLY } from '../../runner/skips.ts';
 
 // The metadata port declares no routes, so its OpenAPI description is written by hand. These tests compare it with a
 // node. They run in order: the first ones need features that are still off, and the last ones have no quorum.

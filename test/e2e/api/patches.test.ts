@@ -8,7 +8,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { read } from '../../manual/markdown.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const port = (): number => cluster.node(1).ports.metadata;

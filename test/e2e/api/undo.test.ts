@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { json } from '../../harness/http.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // A large deletion and its undo, on three nodes.
 

@@ -11,7 +11,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk, metadctlWith, type Ran } from '../../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const VALUE = 'x'.repeat(60_000);
 const cluster = useCluster();

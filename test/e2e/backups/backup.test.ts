@@ -10,7 +10,7 @@ import { json, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk, metadctlProcess } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // Backups as an operator uses them: take one from a running node, verify it, and restore it into a new
 // cluster.

@@ -16,7 +16,7 @@ import { metadctlOk, metadctlWith, type Ran } from '../../harness/metadctl.ts';
 import { refuse, serveBucket } from '../../harness/s3.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const ADMIN = '0f8fad5bd9cb469fa16570867728950e';
 /** Incompressible, and longer than several chunks of age. */

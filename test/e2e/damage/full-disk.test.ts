@@ -7,7 +7,7 @@ import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { compareAll, damage, repaired, replaceUnnoticed } from '../../harness/disks.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
 const cluster = useCluster();

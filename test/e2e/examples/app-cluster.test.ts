@@ -5,8 +5,8 @@ import { buildAgent, missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
-import { ROOT } from '../../parts.ts';
-import { LINUX_ONLY, skipFor } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { LINUX_ONLY, skipFor } from '../../runner/skips.ts';
 
 const EXAMPLE = join(ROOT, 'examples/app-cluster');
 const VOTERS = [1, 2, 3];

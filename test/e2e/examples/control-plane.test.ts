@@ -3,8 +3,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { ROOT } from '../../parts.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { LINUX_ONLY } from '../../runner/skips.ts';
 
 const VOTERS = [1, 2, 3];
 const cluster = useCluster();

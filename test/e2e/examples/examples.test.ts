@@ -6,7 +6,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { releasePorts, reserveRow } from '../../harness/ports.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // Runs the examples against three nodes.
 

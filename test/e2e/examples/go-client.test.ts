@@ -6,8 +6,8 @@ import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS, runGo } from '../../harness/go.ts';
 import { read, stepsIn } from '../../manual/markdown.ts';
-import { ROOT } from '../../parts.ts';
-import { skipFor } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const PAGE = 'docs/client.md';
 const cluster = useCluster();

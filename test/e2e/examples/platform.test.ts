@@ -6,7 +6,7 @@ import { metadctlOk } from '../../harness/metadctl.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
 import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { ROOT } from '../../parts.ts';
+import { ROOT } from '../../runner/parts.ts';
 
 // Runs each command of examples/platform twice, against a real node. The test plays the gateway. The tests build on each other.
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { buildAgent, missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { ROOT } from '../../parts.ts';
-import { skipFor } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // The template of examples/ssh-keys. test/system/agent-boot.test.ts logs in with its keys.
 

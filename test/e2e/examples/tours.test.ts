@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { releasePorts, reserveRow } from '../../harness/ports.ts';
 import { ScriptProcess, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { patternOf } from '../../manual/markdown.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Runs the commands of the README and then those of the guide's first page against the script of `npm start`, and compares their output.
 

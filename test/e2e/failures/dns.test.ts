@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Hypervisor, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { METAD, METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY, skipFor } from '../../skips.ts';
+import { LONG_ONLY, skipFor } from '../../runner/skips.ts';
 
 // Three nodes with DNS names, and the system's real resolver, on a machine with its own network and /etc.
 

@@ -7,13 +7,13 @@ import { verifyBackup } from '@metad/kv-store/internal';
 import { MetadClient, type MetadManageClient } from '@metad/metad-api/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BUILD_FLAGS, missingGo } from '../../../release/go.ts';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS, runGo } from '../../harness/go.ts';
 import { metadctl, metadctlProcess, type Ran } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { ROOT } from '../../parts.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong } from '../../runner/effort.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { BadEndpoints, GUEST, type Sender, STATES, type State } from './bad-endpoints.ts';
 
 // No single endpoint can stop a command. Only the long tests have the whole table; the others have the bad endpoint

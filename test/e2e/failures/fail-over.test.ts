@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, versionOf } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { isLong } from '../../runner/effort.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { isLong } from '../../runner/effort.ts';
 
 const cluster = useCluster();
 const [CHANGES, ROUNDS] = isLong ? [10_000, 5] : [600, 2];

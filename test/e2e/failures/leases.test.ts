@@ -7,7 +7,7 @@ import { json, send } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { LINUX_ONLY } from '../../runner/skips.ts';
 
 /** Raise it to 10000 for the full size. */
 const CROWD = Number(process.env.LEASE_CROWD ?? 600);

@@ -10,7 +10,7 @@ import { send } from '../../harness/http.ts';
 import { whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { ConfdClient } from '../api/confd-client.ts';
 
 // What each kind of guest gets from the one voter that is left of two.

@@ -5,7 +5,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // A node learns from its peers that its data is wrong. It quarantines itself, and can be rebuilt.
 

@@ -2,7 +2,7 @@ import http from 'node:http';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const client = '192.0.2.7';

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
-import { SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { SEED } from '../../runner/effort.ts';
+import { LINUX_ONLY } from '../../runner/skips.ts';
 import { times, values } from './largest-requests.ts';
 
 const cluster = useCluster();

@@ -7,7 +7,7 @@ import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { TcpProxy } from '../../harness/tcp-proxy.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const proxies: TcpProxy[] = [];

@@ -5,7 +5,7 @@ import { agreedState, type ShownLogId, useCluster } from '../../harness/cluster.
 import { json } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
-import { SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send } from '../../harness/http.ts';
 import { metadctlProcess } from '../../harness/metadctl.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LINUX_ONLY, LONG_ONLY } from '../../skips.ts';
+import { SEED } from '../../runner/effort.ts';
+import { LINUX_ONLY, LONG_ONLY } from '../../runner/skips.ts';
 import {
   LARGE_BRANCH,
   LARGEST_REQUESTS,

@@ -1,10 +1,10 @@
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong, seeds } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { whyNoHypervisor } from '../../harness/hypervisor.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { eventually, GATEWAYS, type GatewayName, NO_ANSWER, Platform, REFUSED } from './platform.ts';
 
 // VLANs change hands while gateways stop and fall behind. After each step, every VM asks, without a retry.

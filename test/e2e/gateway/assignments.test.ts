@@ -6,7 +6,7 @@ import { HARMLESS } from '../../harness/frames.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { send } from '../../harness/http.ts';
 import { FILE, whyNoHypervisor } from '../../harness/hypervisor.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import {
   eventually,
   GATEWAYS,

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SEED } from '../../effort.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // The real gateway enrolls the VMs in libvirt's and Proxmox's files, and lists them for pruning. The tests build on each other.
 

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isLong, seeds } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { addGateways, buildFleet, type FleetVm, GuestFleet } from '../../harness/guest-fleet.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Real relays and real nodes enroll guests that never retry.
 

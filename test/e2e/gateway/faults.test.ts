@@ -6,7 +6,7 @@ import { arp, broadcast, EVERYTHING, HARMLESS } from '../../harness/frames.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // metad-gateway with odd guests, and on a hypervisor with other rules and with broken files. The tests build on each other.
 //

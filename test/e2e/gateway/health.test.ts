@@ -3,12 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { GatewayDetails, GatewayStatus } from '@metad/metad-api/client';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { type Gateway, type Guest, TwoHypervisorSite } from './site.ts';
 
 // Seeded faults hit real nodes and real gateways. After each one, metadctl must come to tell what the guests get: a gateway

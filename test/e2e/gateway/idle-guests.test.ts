@@ -7,7 +7,7 @@ import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Real agents with their default times, behind the real gateway. The tests build on each other.
 

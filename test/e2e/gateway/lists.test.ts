@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // The hypervisor has its own /etc, and a systemctl that only notes its arguments. The tests build on each other.
 

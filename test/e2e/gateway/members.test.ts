@@ -9,7 +9,7 @@ import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // A real relay follows real nodes. Its file names only node 1. The tests build on each other.
 

@@ -7,7 +7,7 @@ import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { FILE, Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { missingScript } from '../../harness/terminal.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // metad-gateway and a node, with no filter of a hypervisor. The tests build on each other.
 //

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SEED } from '../../effort.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Two tenants have VMs with the same MAC address. Each file and value begins with the name of its profile, so the answer that
 // a guest gets through the gateway shows where it comes from.

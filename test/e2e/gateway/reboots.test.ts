@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import type { RebootState } from '@metad/metad-api/client';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SEED } from '../../effort.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Two tenants have VMs with the same MAC addresses. The node's word on each VM is compared with what its guest really gets
 // through the gateway, by cloud-init's rule. test/system/reboots.ts checks that rule with cloud-init itself.

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { addressOf } from '../../../examples/learner-capacity/fleet.ts';
-import { isLong, seeds } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
@@ -22,7 +21,8 @@ import { send } from '../../harness/http.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Real relays against real nodes. The guests of a gateway share its connection to a node.
 

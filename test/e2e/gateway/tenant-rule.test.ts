@@ -5,7 +5,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { metadctl } from '../../harness/metadctl.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { eventually, GATEWAYS, type GatewayName, Platform, VOTER } from './platform.ts';
 
 // Real gateways, taps and metadctl go through the kinds of sequences that test/tenants enumerates. Each test has its own VLANs.

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong, isShortPass } from '../../effort.ts';
 import { buildAgent, buildPreviousProgram } from '../../harness/agent.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
@@ -15,7 +14,8 @@ import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
+import { isLong, isShortPass } from '../../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../../runner/skips.ts';
 
 // A whole site upgrades from the previous release: first the nodes, and then the gateway. The gateway and the agents are
 // the real programs, on a hypervisor that has no network connection except to the nodes.

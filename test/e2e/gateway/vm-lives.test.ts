@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong, seeds } from '../../effort.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
 import { commandsIn, GATEWAYS, LEARNER, nicOf, TwoTenants, tenantOf, type Vm } from './two-tenants.ts';
 
 // VMs of two tenants change at random. An operator prunes, and runs each printed command without a thought.

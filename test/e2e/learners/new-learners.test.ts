@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // What a node serves in an outage, depending on whether it has caught up since it was last added. Pausing the only voter
 // cuts off learners of all kinds. They have serve-stale, because they would otherwise refuse the guest in any case.

@@ -9,12 +9,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Connection } from '../../../packages/metad-api/src/client/connection.ts';
 import { watch } from '../../../packages/metad-api/src/client/watch.ts';
 import { BUILD_FLAGS } from '../../../release/go.ts';
-import { isLong } from '../../effort.ts';
 import { startLearner } from '../../faults/learner.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { runGo } from '../../harness/go.ts';
-import { ROOT } from '../../parts.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
+import { isLong } from '../../runner/effort.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { LONG_RUN, skipFor } from '../../runner/skips.ts';
 
 // Watchers of both clients use one DNS name. All nodes listen on the same port, each at its own loopback address.
 

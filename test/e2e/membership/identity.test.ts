@@ -6,7 +6,7 @@ import { json, send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { type ScriptProcess, spawnMetad } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // A node or a disk that is not the expected member is refused, with a message that says what to do. Each test
 // follows that advice, after which the cluster works again. join.test.ts covers a voter with an empty disk.

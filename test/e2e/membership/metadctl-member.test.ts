@@ -5,7 +5,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // An operator grows a cluster, moves and replaces nodes, and shrinks it again. Each step is one command.
 

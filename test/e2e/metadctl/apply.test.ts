@@ -7,10 +7,10 @@ import { parse } from 'yaml';
 import { apply, readDesiredState } from '../../../packages/cluster-api/src/tools/metadctl/apply/apply.ts';
 import { unknownFields } from '../../../packages/cluster-api/src/tools/metadctl/desired-state/setting-schemas.ts';
 import type { ManageSession } from '../../../packages/cluster-api/src/tools/metadctl/framework/manage-command.ts';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
+import { isLong } from '../../runner/effort.ts';
 
 // An operator keeps the cluster's content in files.
 

@@ -11,7 +11,7 @@ import { METADCTL } from '../../harness/script-process.ts';
 import { missingScript } from '../../harness/terminal.ts';
 import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // `gateway assign` with real nodes. The tests build on each other.
 

@@ -11,7 +11,7 @@ import { listedCommands } from '../../harness/metadctl-commands.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { CHAPTERS, type Chapter } from './transcript.ts';
 
 // Runs every command of the program on three nodes, and compares the output with transcript.txt.

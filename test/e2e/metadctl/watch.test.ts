@@ -5,7 +5,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { LINUX_ONLY } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 

@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { metadctlWith } from '../../harness/metadctl.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // The tasks of an operator's week. Each takes one command, and any node will do.
 

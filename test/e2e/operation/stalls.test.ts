@@ -9,7 +9,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { METAD, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY, LONG_ONLY } from '../../skips.ts';
+import { LINUX_ONLY, LONG_ONLY } from '../../runner/skips.ts';
 
 // A node serves, and can be stopped, while something outside of it hangs.
 

@@ -7,7 +7,7 @@ import { json, send } from '../../harness/http.ts';
 import { METAD, Program, spawnMetad } from '../../harness/script-process.ts';
 import { missingScript } from '../../harness/terminal.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY, skipFor } from '../../skips.ts';
+import { LINUX_ONLY, skipFor } from '../../runner/skips.ts';
 
 // A node that cannot run with its settings exits with one error message, which names the cause.
 

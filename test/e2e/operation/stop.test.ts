@@ -6,7 +6,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const client = '192.0.2.7';

@@ -3,7 +3,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { EXAMPLES, findObstacle, NETWORKS_EXAMPLE, startProxy } from '../../harness/example-proxy.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const ALL = [...EXAMPLES, NETWORKS_EXAMPLE];

@@ -6,7 +6,7 @@ import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { EXAMPLES, findObstacle, NETWORKS_EXAMPLE, startProxy } from '../../harness/example-proxy.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const ALL = [...EXAMPLES, NETWORKS_EXAMPLE];

@@ -17,7 +17,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { whenReloaded } from './reload.ts';
 
 const DAYS = 30;

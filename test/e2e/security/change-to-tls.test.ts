@@ -4,7 +4,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { dialAsStranger } from '../../harness/dial.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 const TOKEN = randomBytes(32).toString('hex');
 const cluster = useCluster();

@@ -10,7 +10,7 @@ import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previo
 import { METAD } from '../../harness/script-process.ts';
 import { FLAGS, OWN, tokenRequests } from '../../harness/token-requests.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const { requestOf, ask, open, statusOf, revoke, make } = tokenRequests(cluster);

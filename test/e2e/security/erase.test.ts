@@ -2,12 +2,12 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { CLIENT_PAUSE_MS } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { filesWith } from '../../harness/file-search.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { CLIENT_PAUSE_MS } from '../../runner/effort.ts';
 
 const SECRET = 'correct-horse-battery-staple';
 const cluster = useCluster();

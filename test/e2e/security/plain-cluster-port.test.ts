@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Hypervisor, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // Two nodes with a token and no certificate, in a network namespace. The address 10.0.0.9 stands for another machine.
 

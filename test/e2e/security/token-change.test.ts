@@ -7,7 +7,7 @@ import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared
 import { useCluster } from '../../harness/cluster.ts';
 import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { whenReloaded } from './reload.ts';
 
 // The procedure in docs/operations/access.md.

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
 import { InstalledSite, PACKAGE, SHARE } from './site.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
 
 const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong, seeds } from '../../effort.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
 import { NEEDS_ROOT } from './lab.ts';
 import { InstalledSite, PACKAGE, SHARE } from './site.ts';
 

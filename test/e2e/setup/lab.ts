@@ -8,8 +8,8 @@ import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/proces
 import type { Ran } from '../../harness/metadctl.ts';
 import { buildPreviousRelease, PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { testEnvironment } from '../../harness/script-process.ts';
-import { ROOT } from '../../parts.ts';
-import { skipFor } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 export const NEEDS_ROOT = {
   ...skipFor(process.getuid?.() === 0 ? null : 'only root can make namespaces'),

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { commandOf } from '../../../packages/cluster-api/src/tools/metadctl/setup/machine.ts';
-import { ROOT } from '../../parts.ts';
-import { skipFor } from '../../skips.ts';
+import { ROOT } from '../../runner/parts.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const WITH_SHELLCHECK = skipFor(
   spawnSync('shellcheck', ['--version']).status === 0 ? null : 'shellcheck is missing',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
 
 const ONE = '10.0.0.1';

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { isLong, isShortPass } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
+import { isLong, isShortPass } from '../../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const [NEW, OLD] = [1, 2];

@@ -6,7 +6,7 @@ import { metadctlOk } from '../../harness/metadctl.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const IDS = [1, 2, 3];

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const OPTIONS = { ...skipFor(whyNoPreviousRelease()), timeout: 900_000 };

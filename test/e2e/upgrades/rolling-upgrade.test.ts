@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
-import { isLong, isShortPass } from '../../effort.ts';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
@@ -19,7 +18,8 @@ import {
 import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_RUN, skipFor } from '../../skips.ts';
+import { isLong, isShortPass } from '../../runner/effort.ts';
+import { LONG_RUN, skipFor } from '../../runner/skips.ts';
 
 // A cluster of the previous release is upgraded under load, one node at a time, and is rolled back.
 

@@ -10,7 +10,7 @@ import { metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { LONG_ONLY } from '../../skips.ts';
+import { LONG_ONLY } from '../../runner/skips.ts';
 
 // A cluster is upgraded, one node at a time and under load, to a release with a higher feature level. After
 // that, nodes with the earlier release are refused.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { cutPowerProgram, FILE_SYSTEMS, type FileSystem, PowerDisk, whyNoPowerLoss } from './power-loss.ts';
 
 const cluster = useCluster();

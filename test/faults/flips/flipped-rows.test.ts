@@ -5,7 +5,6 @@ import { StateDatabase, StateMachine, StoreError } from '@metad/kv-store';
 import { hashState, type StateView } from '@metad/kv-store/internal';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { compareThrough } from '../../harness/comparison.ts';
 import {
@@ -21,6 +20,7 @@ import { json, type Reply } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
 import { untilHighestLevel } from '../feature-level.ts';
 import { inFile, inTree } from './damage.ts';
 import { forgetRepair } from './flip-rounds.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@metad/raft-core/simulation';
-import { CLIENT_PAUSE_MS } from '../../effort.ts';
 import type { Node } from '../../harness/node-set.ts';
+import { CLIENT_PAUSE_MS } from '../../runner/effort.ts';
 import type { History } from './history.ts';
 import { del, put, read, type Written } from './requests.ts';
 

@@ -1,6 +1,6 @@
-import { isLong } from '../../effort.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { isLong } from '../../runner/effort.ts';
 import { agreedContent } from './agreement.ts';
 import { Clients } from './clients.ts';
 import { History } from './history.ts';

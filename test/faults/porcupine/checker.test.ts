@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { missingGo } from '../../harness/agent.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { check, type Input, type Output, type Values } from './checker.ts';
 
 type Step = readonly [Input, Output];

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildProgram } from '../../harness/agent.ts';
-import { ROOT } from '../../parts.ts';
+import { ROOT } from '../../runner/parts.ts';
 
 // model.go defines the meaning of these types.
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@metad/raft-core/simulation';
-import { CLIENT_PAUSE_MS } from '../../effort.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import { type Reply, send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { CLIENT_PAUSE_MS } from '../../runner/effort.ts';
 import { READER_IP } from '../load/requests.ts';
 import type { Operation, Output } from './checker.ts';
 import { type TreeRequest, Workload } from './workload.ts';

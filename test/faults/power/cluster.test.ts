@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { FILE_SYSTEMS, type FileSystem, whyNoPowerLoss } from '../causes/power-loss.ts';
 import { compareDigests } from '../load/agreement.ts';
 import { backup, erase, membershipChange, snapshot, snapshotTransfer, writes } from './activities.ts';

@@ -7,13 +7,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { buildAgent, missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 import {
   FILE_SYSTEMS,
   isStopped,

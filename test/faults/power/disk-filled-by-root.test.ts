@@ -6,7 +6,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { PowerDisk, whyNoPowerLoss } from '../causes/power-loss.ts';
 
 // ext4 reserves 5% of its blocks for root. Once root has used them, no block that an ordinary user frees comes back.

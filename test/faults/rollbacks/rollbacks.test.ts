@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { isLong, SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
 import { MISHAPS, Operator, type Shape } from './operator.ts';
 import { Witness } from './witness.ts';
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { compilePreload } from '../causes/preload.ts';
 import { WallClocks } from '../causes/wall-clocks.ts';
 

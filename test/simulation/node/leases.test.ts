@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import { halves } from '../../../packages/raft-core/simulation/partitions.ts';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
-import { isLong, SEED } from '../../effort.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
 import { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { Nemesis } from './nemesis.ts';

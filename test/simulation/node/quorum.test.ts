@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import { halves } from '../../../packages/raft-core/simulation/partitions.ts';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
-import { isLong, seeds } from '../../effort.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
 import type { Machine } from './machine.ts';
 import { drawProfile } from './profile.ts';
 import { SCENARIO_PROFILE, Script } from './scenarios.ts';

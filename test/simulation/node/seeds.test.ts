@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { describe, expect, test, vi } from 'vitest';
 import { SYSTEM_RUNTIME } from '../../../packages/cluster-api/src/server/process/runtime.ts';
 import { Counter } from '../../../packages/raft-core/simulation/coverage.ts';
-import { isLong, seeds } from '../../effort.ts';
+import { isLong, seeds } from '../../runner/effort.ts';
 import { describeFailure } from '../play-seed.ts';
 import { NODE_EVENTS } from './events.ts';
 import { SCENARIOS, type Scenario } from './scenarios.ts';

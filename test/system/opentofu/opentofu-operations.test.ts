@@ -6,7 +6,7 @@ import { metadctlOk } from '../../harness/metadctl.ts';
 import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { relay } from './relay.ts';
 import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Cluster, useCluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { ROOT } from '../shell.ts';
 import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 

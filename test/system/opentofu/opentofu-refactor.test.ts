@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { seeds } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, versionOf } from '../../harness/http.ts';
-import { skipFor } from '../../skips.ts';
+import { seeds } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 import {
   addressOf,
   type Contents,

@@ -6,7 +6,7 @@ import { PROVIDER_SOURCE } from '../../../release/provider.ts';
 import { readTexts, SCHEMA_COMMAND } from '../../../release/provider-reference.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS, runGo } from '../../harness/go.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { installProvider, missingTofu, Workspace } from './workspace.ts';
 
 // The schema and the examples in the provider's reference, as OpenTofu sees them.

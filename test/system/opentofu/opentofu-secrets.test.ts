@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 
 // The provider prints no sensitive or write-only value. Each test reads all that `tofu` prints, and the provider's most detailed log.

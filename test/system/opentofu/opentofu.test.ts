@@ -7,7 +7,7 @@ import { VERSION } from '../../../release/workspace.mjs';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../skips.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { install } from '../debian.ts';
 import { RELEASE, sh } from '../shell.ts';
 import { HOST_KEY, runPage } from './page.ts';

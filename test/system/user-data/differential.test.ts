@@ -3,7 +3,7 @@ import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hostNode } from '../../../packages/metad-api/test/support/host-calls.ts';
-import { isLong, SEED } from '../../effort.ts';
+import { isLong, SEED } from '../../runner/effort.ts';
 import { type Boot, bootWithDrive, type Outcome, SNIPPET, SUITES } from './boot-with-drive.ts';
 
 // Real cloud-init gets the same user-data directly, through the snippet, and as one of three merged files.

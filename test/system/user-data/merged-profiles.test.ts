@@ -3,7 +3,7 @@ import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hostNode } from '../../../packages/metad-api/test/support/host-calls.ts';
-import { seeds } from '../../effort.ts';
+import { seeds } from '../../runner/effort.ts';
 import { consume } from './consume.ts';
 
 // A node joins up to five files, and the cloud-init of Debian 12 and 13 must do what docs/operations/profiles.md says.

@@ -2,7 +2,7 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../src/apply/command-applier.ts';
 import {
   type ContentCommand,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import { writeOf } from '../../src/commands/command.ts';
 import { comparedTables } from '../../src/compare/compared-tables.ts';
 import { hashState } from '../../src/compare/row-hash.ts';

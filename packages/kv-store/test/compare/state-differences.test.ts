@@ -2,7 +2,7 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import type { Command } from '../../src/commands/command.ts';
 import { findDifferences } from '../../src/compare/state-differences.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { LINUX_ONLY } from '../../../../test/skips.ts';
+import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
 import { removeDatabase } from '../../src/files/durable-file.ts';
 import { noteReader } from '../../src/files/own-readers.ts';
 

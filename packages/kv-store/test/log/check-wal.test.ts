@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong, seeds } from '../../../../test/effort.ts';
+import { isLong, seeds } from '../../../../test/runner/effort.ts';
 import { readWal, WAL_HEADER_BYTES } from '../../../../test/simulation/wal-file.ts';
 import { version } from '../../src/commands/version.ts';
 import { checkWal } from '../../src/log/check-wal.ts';

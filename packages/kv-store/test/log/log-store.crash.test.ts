@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { logIndex, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import { LogStore } from '../../src/log/log-store.ts';
 import { Store } from '../../src/store.ts';
 import { childScript } from '../support/child.ts';

@@ -2,7 +2,7 @@ import { copyFileSync, lstatSync, type NoParamCallback, readdirSync, readlinkSyn
 import { join } from 'node:path';
 import { term } from '@metad/raft-core';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { LINUX_ONLY } from '../../../../test/skips.ts';
+import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
 import { LogStore } from '../../src/log/log-store.ts';
 import { appendSynced, blank, temporaryDirectory } from '../support/fixtures.ts';
 

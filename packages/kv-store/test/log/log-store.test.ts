@@ -12,7 +12,7 @@ import {
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import { prepareLogStatements } from '../../src/log/log-schema.ts';
 import { LogStore } from '../../src/log/log-store.ts';
 import type { LogBatch } from '../../src/log/log-writes.ts';

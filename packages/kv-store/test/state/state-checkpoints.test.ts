@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { LONG_ONLY } from '../../../../test/skips.ts';
+import { LONG_ONLY } from '../../../../test/runner/skips.ts';
 import { noteReader } from '../../src/files/own-readers.ts';
 import { MAX_STATE_WAL_PAGES } from '../../src/state/state-checkpoints.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';

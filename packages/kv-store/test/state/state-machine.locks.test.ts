@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LINUX_ONLY } from '../../../../test/skips.ts';
+import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
 import { STATE_LIMITS } from '../../src/apply/command-applier.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { temporaryDirectory } from '../support/fixtures.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { AssertionError } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import type { Command } from '../../src/commands/command.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import {

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import { MetadClient, MetadError, MetadManageClient } from '../../src/client/index.ts';
 import { clientOf, failure, IN_ORDER, StubNode, show } from '../support/client-stub.ts';
 import { listening } from '../support/listening.ts';

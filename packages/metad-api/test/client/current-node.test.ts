@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import type { WatchFailure } from '../../src/client/index.ts';
 import { clientOf, deadUrl, StubNode } from '../support/client-stub.ts';
 import { listening } from '../support/listening.ts';

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { MetadManageClient } from '../../src/client/index.ts';
 import { listening } from '../support/listening.ts';
 import { TestNode } from '../support/test-node.ts';

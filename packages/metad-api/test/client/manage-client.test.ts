@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import {
   type ManageConnectionOptions,
   type MetadErrorKind,

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { writeOf } from '@metad/kv-store';
 import { LEASES_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { MetadError, MetadManageClient } from '../../src/client/index.ts';
 import { ManagedLeases } from '../../src/client/managed-leases.ts';
 import { listening } from '../support/listening.ts';

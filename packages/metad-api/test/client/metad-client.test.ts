@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { MetadClient } from '../../src/client/index.ts';
 import { NodeRing } from '../../src/client/node-ring.ts';
 import { clientOf, deadUrl, failure, refuse, StubNode, show } from '../support/client-stub.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
 import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';
 import { clientOf } from '../support/client-stub.ts';

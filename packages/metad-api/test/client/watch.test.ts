@@ -3,8 +3,8 @@ import type http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { isLong } from '../../../../test/effort.ts';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
+import { isLong } from '../../../../test/runner/effort.ts';
 import type {
   Claim,
   ClaimOptions,

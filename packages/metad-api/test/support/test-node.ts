@@ -1,6 +1,6 @@
 import { isMacClient } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { type Answer, wireFormOf } from '../../src/core/http/answer.ts';
 import type { ApiRequest, BudgetAccountOf } from '../../src/core/http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../../src/core/http/headers.ts';

@@ -1,6 +1,6 @@
 import { StringDecoder } from 'node:string_decoder';
 import { onTestFinished } from 'vitest';
-import { waitFor } from '../../../../test/wait-for.ts';
+import { waitFor } from '../../../../test/harness/wait-for.ts';
 import type { EventSink } from '../../src/core/http/api-request.ts';
 import { NOT_FOUND, requestOf, type Sent, settle, type TestNode } from './test-node.ts';
 

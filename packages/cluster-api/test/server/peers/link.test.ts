@@ -3,7 +3,7 @@ import { duplexPair } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { LINUX_ONLY } from '../../../../../test/skips.ts';
+import { LINUX_ONLY } from '../../../../../test/runner/skips.ts';
 import { INVITED_LINK_PROOF } from '../../../src/server/peers/invited/learner-handshake.ts';
 import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../../src/server/peers/link.ts';

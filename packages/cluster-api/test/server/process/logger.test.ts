@@ -2,7 +2,7 @@ import { type SpawnSyncOptionsWithStringEncoding, spawnSync } from 'node:child_p
 import { closeSync, openSync } from 'node:fs';
 import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { LINUX_ONLY } from '../../../../../test/skips.ts';
+import { LINUX_ONLY } from '../../../../../test/runner/skips.ts';
 import type { LogLevel } from '../../../src/server/config/node-config.ts';
 import { coloured, createLogger } from '../../../src/server/process/logger.ts';
 

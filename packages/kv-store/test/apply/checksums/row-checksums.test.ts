@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { checksummedTables, hasChecksums } from '../../../src/apply/checksums/checksum-columns.ts';
 import type { ChecksumFault } from '../../../src/apply/checksums/checksum-faults.ts';
 import { prepareVerifiedReads } from '../../../src/apply/checksums/row-checksums.ts';

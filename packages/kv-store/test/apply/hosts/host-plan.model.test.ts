@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { assert, expect, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type ContentCommand, type Operations, writeOf } from '../../../src/commands/command.ts';
 import { decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { CommandApplier, STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { decodePosition, type PositionRow, READ_POSITION } from '../../../src/apply/tables/position.ts';
 import { type ContentCommand, type WriteCommand, writeOf } from '../../../src/commands/command.ts';

@@ -3,7 +3,7 @@ import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { HAS_NEW_ACCESS } from '../../../src/apply/undo/undo-size.ts';
 import { type Command, type Operations, writeOf } from '../../../src/commands/command.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import type { ContentCommand } from '../../../src/commands/command.ts';
 import { anyCommand, anyPath, applyCommands, openBoth } from '../../support/fixtures.ts';
 import { inByteOrder, NaiveState } from '../../support/naive-state.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../../src/apply/command-applier.ts';
 import {
   type ContentCommand,

@@ -1,7 +1,7 @@
 import { type RequestListener, request } from 'node:http';
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { listening } from '../../support/listening.ts';
 import { TestNode } from '../../support/test-node.ts';
 

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { ADMIN } from '../../../src/core/credentials/credential.ts';
 import { Observer } from '../../../src/core/http/observer.ts';
 import { Transfers } from '../../../src/core/http/transfers.ts';

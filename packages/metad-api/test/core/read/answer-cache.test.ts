@@ -2,7 +2,7 @@ import { type ContentCommand, version, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import type { Form } from '../../../src/core/http/negotiate.ts';
 import { cachedAnswerKey, fragmentHash } from '../../../src/core/read/answer-cache.ts';
 import { answerKey } from '../../../src/core/read/answer-keys.ts';

@@ -2,7 +2,7 @@ import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import type { Form } from '../../../src/core/http/negotiate.ts';
 import { LongRead } from '../../../src/core/read/long-read.ts';
 import { Listing } from '../../../src/core/render/listing.ts';

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
 import { parse as parseYaml } from 'yaml';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { Budget, budgetAccountAt } from '../../../src/core/http/budget.ts';
 import type { Form } from '../../../src/core/http/negotiate.ts';
 import { CLIENT_GONE, unavailable } from '../../../src/core/http/problem.ts';

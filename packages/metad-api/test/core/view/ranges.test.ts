@@ -2,7 +2,7 @@ import { writeOf } from '@metad/kv-store';
 import fc from 'fast-check';
 import ipaddr from 'ipaddr.js';
 import { expect, test, vi } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { findRange } from '../../../src/core/view/ranges.ts';
 import { ManagePort } from '../../support/manage-port.ts';

@@ -1,6 +1,6 @@
 import { StateView } from '@metad/kv-store/internal';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { Held, JSON_TYPE, NOT_FOUND, settle, TestNode } from '../../support/test-node.ts';
 
 const HOSTS = Array.from({ length: 100 }, (_, i) => `10.2.0.${i + 1}`);

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { listening } from '../../support/listening.ts';
 import { JSON_TYPE, settle, TestNode } from '../../support/test-node.ts';
 

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { describe, expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { Access } from '../../../src/core/view/access.ts';
 import { JSON_TYPE, NOT_FOUND, settle, TestNode, versionOf } from '../../support/test-node.ts';
 

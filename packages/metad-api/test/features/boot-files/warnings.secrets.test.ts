@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { finish } from '../../../src/core/steps.ts';
 import { readMetaData } from '../../../src/features/boot-files/files/meta-data.ts';
 import { bootWarnings } from '../../../src/features/boot-files/warnings.ts';

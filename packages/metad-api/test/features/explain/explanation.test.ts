@@ -1,7 +1,7 @@
 import type { AccessRule, Command, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isLong } from '../../../../../test/effort.ts';
+import { isLong } from '../../../../../test/runner/effort.ts';
 import { finish } from '../../../src/core/steps.ts';
 import { Access } from '../../../src/core/view/access.ts';
 import type { Entitlement } from '../../../src/core/view/entitlements.ts';

@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { LEASES_LEVEL } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import type { AcquiredBody, Lease } from '../../../src/client/managed-leases.ts';
 import type { ProposeOutcome } from '../../../src/core/replica.ts';
 import { batchRenewals } from '../../../src/features/leases/renewals.ts';

@@ -6,7 +6,7 @@ import { verifyBackup } from '@metad/kv-store/internal';
 import type { Problem } from '@metad/metad-api/internal';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { Backups, type OpenBackup } from '../../../../src/server/api/routes/backups.ts';
 
 /** Free disk space beyond the reserve. */

@@ -4,7 +4,7 @@ import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { logIndex, type NodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { isLong, seeds } from '../../../../../../test/effort.ts';
+import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
 import { LeaderCalls } from '../../../../src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../../src/server/node/calls/state-quota.ts';

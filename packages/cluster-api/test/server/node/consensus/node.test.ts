@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { encodeCommand, StateDatabase, writeOf } from '@metad/kv-store';
 import { afterEach, expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { type Member, NodeCluster } from '../../../support/node-cluster.ts';
 
 let cluster: NodeCluster;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { isLong, seeds } from '../../../../../../test/effort.ts';
+import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import { Founding, type MemberProbe } from '../../../../src/server/node/founding/founding.ts';
 import {
   decodeFoundingView,

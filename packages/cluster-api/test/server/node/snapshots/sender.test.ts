@@ -10,7 +10,7 @@ import {
 } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import { DEFAULT_SNAPSHOT_LIMITS } from '../../../../src/server/node/snapshots/limits.ts';
 import { SnapshotSender } from '../../../../src/server/node/snapshots/sender.ts';

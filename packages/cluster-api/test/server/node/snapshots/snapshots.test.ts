@@ -3,7 +3,7 @@ import { zstdCompressSync } from 'node:zlib';
 import { encodeCommand, StateDatabase } from '@metad/kv-store';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { afterEach, expect, test } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import type { SnapshotFrame } from '../../../../src/server/peers/wire/snapshot-frame.ts';
 import { type Member, NodeCluster } from '../../../support/node-cluster.ts';
 

@@ -7,7 +7,7 @@ import { Store } from '@metad/kv-store';
 import { buildSnapshot } from '@metad/kv-store/internal';
 import { MetadManageClient } from '@metad/metad-api/client';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { backUp } from '../../../../src/tools/metadctl/backups/backup-to-file.ts';
 
 // The node sends damaged or incomplete backups. Only a complete one may be stored under the requested name.

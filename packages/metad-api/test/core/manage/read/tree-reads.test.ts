@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import { JSON_TYPE, TestNode, versionOf } from '../../../support/test-node.ts';
 
 type Headers = Record<string, string>;

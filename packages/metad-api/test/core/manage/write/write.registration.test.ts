@@ -1,7 +1,7 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import { WARNING_HEADER } from '../../../../src/core/http/headers.ts';
 import { TenantNode } from '../../../support/tenant-node.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import type { WritePreview } from '../../../../src/client/dry-runs.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../../src/core/settings.ts';
 import { envelopeOf } from '../../../support/followers.ts';

@@ -2,7 +2,7 @@ import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import { findRange } from '../../../../src/core/view/ranges.ts';
 import { ObservedNode, sentBy } from '../../../support/observed-nodes.ts';
 import { WORLDS, type World } from '../../../support/wait-worlds.ts';

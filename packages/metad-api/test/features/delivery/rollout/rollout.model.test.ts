@@ -2,7 +2,7 @@ import { type ContentCommand, type Operations, type Version, writeOf } from '@me
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import type { Rollout } from '../../../../src/client/delivery.ts';
 import { REQUEST_LIMITS } from '../../../../src/features/request-log/quota.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';

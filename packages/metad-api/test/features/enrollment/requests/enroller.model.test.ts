@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong, seeds } from '../../../../../../test/effort.ts';
+import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import type { OrphanList } from '../../../../src/client/managed-hosts.ts';
 import { ok } from '../../../../src/core/http/problem.ts';
 import {

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { UNREGISTERED_HEADER } from '../../../../src/core/http/headers.ts';
 import { ENROLLMENT_RATE } from '../../../../src/features/enrollment/requests/enroller.ts';
 import { MAX_TEXT_CHARACTERS } from '../../../../src/features/request-log/recorder.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import { segmentName } from '../../../../src/client/gateway-assignments.ts';
 import { AssigningCluster } from '../../../support/assigning-cluster.ts';
 import type { Hypervisor } from '../../../support/gateway-cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { ok } from '../../../../src/core/http/problem.ts';
 import { GatewayNode, NIC } from '../../../support/gateway-node.ts';
 

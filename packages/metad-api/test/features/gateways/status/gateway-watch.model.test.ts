@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import { GatewayCluster, type Hypervisor, NODES } from '../../../support/gateway-cluster.ts';
 
 // Gateways start, stop, change keys and are marked, while nodes restart. Soon after, each node must agree with a model

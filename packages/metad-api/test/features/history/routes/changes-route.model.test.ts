@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong, seeds } from '../../../../../../test/effort.ts';
+import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import type { ChangePage } from '../../../../src/client/documents.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { settle } from '../../../support/test-node.ts';

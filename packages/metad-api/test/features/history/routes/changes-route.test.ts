@@ -1,6 +1,6 @@
 import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { waitFor } from '../../../../../../test/wait-for.ts';
+import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import type { ChangePage } from '../../../../src/client/documents.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { settle, TestNode } from '../../../support/test-node.ts';

@@ -2,7 +2,7 @@ import type { ContentCommand, Leaf } from '@metad/kv-store';
 import { writeOf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../../../../../../test/effort.ts';
+import { isLong } from '../../../../../../test/runner/effort.ts';
 import type { Diff } from '../../../../src/client/documents.ts';
 import { Cursors, writeDirectly } from '../../../support/large-tree.ts';
 import { JSON_TYPE, settle, TestNode } from '../../../support/test-node.ts';

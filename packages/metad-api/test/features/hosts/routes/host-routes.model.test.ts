@@ -3,7 +3,7 @@ import { writeOf } from '@metad/kv-store';
 import { allAddressesOf, isMacClient } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong, seeds } from '../../../../../../test/effort.ts';
+import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import { Followers, KINDS } from '../../../support/followers.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { naiveView } from '../../../support/naive-view.ts';

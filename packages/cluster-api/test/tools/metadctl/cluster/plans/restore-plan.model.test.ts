@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../../../../test/effort.ts';
+import { seeds } from '../../../../../../../test/runner/effort.ts';
 import { Random } from '../../../../../../raft-core/simulation/random.ts';
 import { recordBefore } from '../../../../../src/tools/metadctl/access/cluster-record.ts';
 import {

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 // Which test files each command runs. Patterns begin at the top of the repository, and lack `.test.ts`.
 
-export const ROOT = fileURLToPath(new URL('..', import.meta.url));
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** The files of each part, by its name. */
 export type Parts = ReadonlyMap<string, readonly string[]>;
@@ -65,7 +65,7 @@ export const SLOW_IN_PACKAGES = [
 
 /** What `npm test` runs besides the packages' tests. Each file is named, so that no new one joins unnoticed. */
 const NAMED_IN_MAIN = [
-  'test/repository',
+  'test/repository/repository',
   'test/manual/client',
   'test/manual/metadctl',
   'test/manual/pages',
@@ -86,7 +86,8 @@ const MAIN = [
 const FOR_EACH_CHANGE: Patterns = {
   broad: [
     'packages/*/test/**/*',
-    'test/{find-programs,go,parts}',
+    'test/runner/{find-programs,parts}',
+    'test/integrations/go',
     'test/compatibility/stored-data',
     'test/manual/*',
     'test/simulation/{*,mutants/*,node/*,node/mutants/catalogue}',
@@ -105,7 +106,7 @@ const FOR_EACH_CHANGE: Patterns = {
   console: ['test/console/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*', 'test/{faults,simulation}/**/*'],
   security: ['test/e2e/security/*'],
-  provider: ['test/provider'],
+  provider: ['test/integrations/provider'],
   operation: ['**/*'],
 };
 

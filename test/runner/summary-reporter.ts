@@ -11,7 +11,7 @@ const MAX_ERROR_LENGTH = 400;
 /**
  * Ends a run with its slowest files, one line for each reason to skip tests, and then `N passed, N failed`. With
  * `TEST_STRICT`, a skipped test fails the run unless it is a long test, and so does a file that CI would never run.
- * If `TEST_FAILURES` names a file, it gets a line for each error, which test/run.ts repeats after the last part.
+ * If `TEST_FAILURES` names a file, it gets a line for each error, which test/runner/run.ts repeats after the last part.
  */
 export default class SummaryReporter implements Reporter {
   #isFiltered = false;
@@ -37,7 +37,9 @@ export default class SummaryReporter implements Reporter {
       if (reason !== LONG_RUN) refuse('only long tests may be skipped');
     }
     for (const { relativeModuleId } of modules.filter(isNeverRun))
-      refuse(`${relativeModuleId} needs a test that is not long, or a place in SHORT_PASS of test/effort.ts`);
+      refuse(
+        `${relativeModuleId} needs a test that is not long, or a place in SHORT_PASS of test/runner/effort.ts`,
+      );
     const rest = skipped.length > 0 ? `, ${skipped.length} skipped` : '';
     lines.push(`${passed.length} passed, ${failures} failed${rest}`);
     process.stdout.write(`\n${lines.join('\n')}\n`);
@@ -50,7 +52,9 @@ export default class SummaryReporter implements Reporter {
     const given = test.meta().skipReason ?? (result.state === 'skipped' ? result.note : undefined);
     if (given !== undefined) return given;
     if (hasFailedHook(test.parent)) return 'a hook failed';
-    return this.#isFiltered ? 'the name does not match -t' : 'no reason given; use skipFor of test/skips.ts';
+    return this.#isFiltered
+      ? 'the name does not match -t'
+      : 'no reason given; use skipFor of test/runner/skips.ts';
   }
 }
 

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { Database } from './harness/sqlite.ts';
+import { Database } from './sqlite.ts';
 
 export interface Executed {
   readonly sql: string;

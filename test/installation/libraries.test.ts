@@ -2,11 +2,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { VERSION } from '../release/workspace.mjs';
-import { projectFolder, runIn, userEnvironment } from './harness/checkout.ts';
-import { read } from './manual/markdown.ts';
-import { ROOT } from './parts.ts';
-import { CHAIN } from './repository/rule.ts';
+import { VERSION } from '../../release/workspace.mjs';
+import { projectFolder, runIn, userEnvironment } from '../harness/checkout.ts';
+import { read } from '../manual/markdown.ts';
+import { CHAIN } from '../repository/rule.ts';
+import { ROOT } from '../runner/parts.ts';
 
 // Strict TypeScript projects outside the checkout install the tarballs as users do, without our lockfile, and run the
 // example of each README.

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 // Preconditions of an installation from a Git URL. system/packages.test.ts does the installation.
 
-const ROOT = join(import.meta.dirname, '..');
+const ROOT = join(import.meta.dirname, '../..');
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 
 test('package.json has no dependencies: they belong in pnpm-workspace.yaml', () => {

@@ -13,7 +13,7 @@ function run(texts: readonly string[], env: NodeJS.ProcessEnv): { status: number
   const imports = `import { LONG_ONLY, skipFor } from ${JSON.stringify(here('skips.ts'))};`;
   for (const [at, text] of texts.entries())
     writeFileSync(join(cwd, `${'abcdef'[at]}.test.js`), imports + text);
-  const vitest = here('../node_modules/vitest/vitest.mjs');
+  const vitest = here('../../node_modules/vitest/vitest.mjs');
   const flags = ['--globals', '--no-isolate', '--maxWorkers', '1', '--reporter', here('summary-reporter.ts')];
   const { status, stdout } = spawnSync(process.execPath, [vitest, 'run', ...flags], {
     cwd,

@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { isLong } from './effort.ts';
-import { cloneInto, projectFolder, runIn, userEnvironment } from './harness/checkout.ts';
-import { send } from './harness/http.ts';
-import { releasePorts, reservePorts } from './harness/ports.ts';
-import { waitUntil } from './harness/wait-until.ts';
-import { read } from './manual/markdown.ts';
-import { ROOT } from './parts.ts';
-import { LONG_ONLY, skipFor } from './skips.ts';
+import { cloneInto, projectFolder, runIn, userEnvironment } from '../harness/checkout.ts';
+import { send } from '../harness/http.ts';
+import { releasePorts, reservePorts } from '../harness/ports.ts';
+import { waitUntil } from '../harness/wait-until.ts';
+import { read } from '../manual/markdown.ts';
+import { isLong } from '../runner/effort.ts';
+import { ROOT } from '../runner/parts.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 
 const CURRENT_PNPM = '12.31.0';
 /** The version with which `npm start` and `npm test` install. */

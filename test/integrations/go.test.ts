@@ -1,12 +1,12 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { BUILD_FLAGS } from '../release/go.ts';
-import { CHECKER_MODULE } from './faults/porcupine/checker.ts';
-import { buildAgent, missingGo } from './harness/agent.ts';
-import { GO_LIMIT_MS, OTHER_PACKAGES, runGo } from './harness/go.ts';
-import { ROOT } from './parts.ts';
-import { skipFor } from './skips.ts';
+import { BUILD_FLAGS } from '../../release/go.ts';
+import { CHECKER_MODULE } from '../faults/porcupine/checker.ts';
+import { buildAgent, missingGo } from '../harness/agent.ts';
+import { GO_LIMIT_MS, OTHER_PACKAGES, runGo } from '../harness/go.ts';
+import { ROOT } from '../runner/parts.ts';
+import { skipFor } from '../runner/skips.ts';
 
 // Go's own checks. They take seconds, but minutes while Go's build cache is empty. Of the provider, only the
 // format is checked here: provider.test.ts compiles it.

@@ -3,19 +3,19 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { configurationPage } from './manual/configuration-page.ts';
-import { SOURCE_RULES, TEST_RULES } from './repository/code-rules.ts';
-import { LINK_RULE, TOP_LEVEL_RULE } from './repository/file-rules.ts';
-import { LAYOUT_RULES } from './repository/layout-rules.ts';
-import { PACKAGE_RULES } from './repository/package-rules.ts';
-import { filesOf, type Rule, readFiles, sourcesIn, testsIn } from './repository/rule.ts';
-import { SOUND } from './repository/sound-repository.ts';
-import { skipFor } from './skips.ts';
+import { configurationPage } from '../manual/configuration-page.ts';
+import { skipFor } from '../runner/skips.ts';
+import { SOURCE_RULES, TEST_RULES } from './code-rules.ts';
+import { LINK_RULE, TOP_LEVEL_RULE } from './file-rules.ts';
+import { LAYOUT_RULES } from './layout-rules.ts';
+import { PACKAGE_RULES } from './package-rules.ts';
+import { filesOf, type Rule, readFiles, sourcesIn, testsIn } from './rule.ts';
+import { SOUND } from './sound-repository.ts';
 
 // Rules for the whole repository that no other tool checks. The same function checks the repository and the examples of a
 // rule, so a rule that finds nothing any more fails.
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const files = readFiles(ROOT);
 
 test('the sources, the tests and the documents are found', () => {

@@ -2,10 +2,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { read } from './manual/markdown.ts';
+import { read } from '../manual/markdown.ts';
 import { PARTS, ROOT, SLOW_IN_PACKAGES, UNPACKAGED_PROGRAMS } from './parts.ts';
 
-const RUN = join(ROOT, 'test/run.ts');
+const RUN = join(ROOT, 'test/runner/run.ts');
 
 test.for(['all', 'long'] as const)('each file that Vitest knows is in one part of test:%s', (suite) => {
   const { TEST_SHORT_PASS: _, ...env } = process.env;

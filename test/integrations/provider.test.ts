@@ -2,16 +2,16 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { AGENT_PACKAGE, BUILD_FLAGS, MODULE, missingGo } from '../release/go.ts';
+import { AGENT_PACKAGE, BUILD_FLAGS, MODULE, missingGo } from '../../release/go.ts';
 import {
   CHECKSUM_FILE,
   readTexts,
   referenceChecksum,
   SCHEMA_COMMAND,
   stageReference,
-} from '../release/provider-reference.ts';
-import { GO_LIMIT_MS, OTHER_PACKAGES, PROVIDER_PACKAGES, runGo } from './harness/go.ts';
-import { LONG_ONLY, skipFor } from './skips.ts';
+} from '../../release/provider-reference.ts';
+import { GO_LIMIT_MS, OTHER_PACKAGES, PROVIDER_PACKAGES, runGo } from '../harness/go.ts';
+import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 
 // Go's own checks of the provider, and its reference. They are not in go.test.ts, because the plugin framework compiles for a minute.
 

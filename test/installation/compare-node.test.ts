@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { projectFolder, runIn } from './harness/checkout.ts';
-import { ROOT } from './parts.ts';
-import { LINUX_ONLY } from './skips.ts';
+import { projectFolder, runIn } from '../harness/checkout.ts';
+import { ROOT } from '../runner/parts.ts';
+import { LINUX_ONLY } from '../runner/skips.ts';
 
 let folder: string;
 
