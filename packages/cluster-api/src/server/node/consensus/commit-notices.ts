@@ -1,20 +1,22 @@
-import type { AppendEntries, AppendEntriesResponse, Message, NodeId } from '@metad/raft-core';
+import {
+  type AppendEntries,
+  type AppendEntriesResponse,
+  logIndex,
+  type Message,
+  type NodeId,
+} from '@metad/raft-core';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 
-/**
- * How long a commit notice is held back: long enough for a client that sends one write after another, and too short for
- * a reader to notice.
- */
+/** The minimum time between two announcements of the commit index. It is too short for a reader to notice. */
 const HOLD_MS = 3;
 
 /**
- * Sends the Raft core's messages, in order for each peer. While writes follow each other closely, it holds back commit
- * notices for a moment. A notice is an append without entries. It only carries the new commit index, and so does the
- * next append. This saves each peer a message, a turn of its loop and a response per write. To Raft, a held append is
- * one that was lost or delayed. After a single write the commit index leaves at once, because a client of any node may
- * wait for it.
+ * Sends the Raft core's messages, in order for each peer. While writes follow each other closely, it announces the commit
+ * index only every few milliseconds, so that the followers apply several writes in one transaction. In between, an append
+ * carries the last announced index, and a commit notice (an append without entries) is held back. To Raft, that looks like
+ * a delayed message. After a pause the commit index leaves at once, because a client of any node may wait for it.
  *
- * A follower's response to such an append usually repeats the follower's previous response. The repeat is dropped,
+ * A follower's response to a notice usually repeats the follower's previous response. The repeat is dropped,
  * which saves the leader a turn. If the previous response was lost, the leader asks again after its next heartbeat, and
  * that round gets its own response.
  */
@@ -23,12 +25,7 @@ export class CommitNotices {
   readonly #send: (messages: readonly Message[]) => void;
   readonly #held = new Map<NodeId, AppendEntries>();
   #timer: Timer | null = null;
-  /** When the last append without entries was due. null once entries have followed it. */
-  #committedAt: number | null = null;
-  /**
-   * Whether the last entries followed within HOLD_MS, so that the append without entries could have waited for them.
-   */
-  #writesGoOn = false;
+  #announced = { committed: logIndex(0), at: Number.NEGATIVE_INFINITY };
   #lastAnswer: AppendEntriesResponse | null = null;
 
   constructor(runtime: Runtime, send: (messages: readonly Message[]) => void) {
@@ -48,48 +45,40 @@ export class CommitNotices {
         this.#held.delete(message.to);
         if (!covers(message, held)) leaving.push(held);
       }
-      if (message.type === 'appendEntries') this.#noteWrites(message);
-      if (isNotice(message) && this.#writesGoOn) this.#hold(message);
-      else leaving.push(message);
+      if (message.type !== 'appendEntries' || !this.#holdsCommit(message)) leaving.push(message);
+      else if (message.entries.length > 0) leaving.push({ ...message, committed: this.#announced.committed });
     }
+    if (this.#held.size === 0) this.stop();
     if (leaving.length > 0) this.#send(leaving);
   }
 
-  /** Sends all held messages now, because a client waits for them. */
+  /** Sends all held notices now, because a client waits for them. */
   flush(): void {
-    if (this.#held.size === 0) return;
     const held = [...this.#held.values()];
-    this.#held.clear();
-    this.#send(held);
+    this.stop();
+    for (const notice of held) this.#announce(notice);
+    if (held.length > 0) this.#send(held);
   }
 
   stop(): void {
     this.#timer?.cancel();
+    this.#timer = null;
     this.#held.clear();
   }
 
-  #noteWrites(append: AppendEntries): void {
-    const now = this.#runtime.now();
-    if (isNotice(append)) {
-      this.#committedAt = now;
-    } else if (this.#committedAt !== null) {
-      this.#writesGoOn = now - this.#committedAt < HOLD_MS;
-      this.#committedAt = null;
-    }
+  /** Returns whether the commit index of the append must wait. If so, a notice for it is held. */
+  #holdsCommit(append: AppendEntries): boolean {
+    if (this.#runtime.now() - this.#announced.at >= HOLD_MS) this.#announce(append);
+    if (append.committed <= this.#announced.committed) return false;
+    const { term, leader, index } = append.entries.at(-1) ?? append.previous;
+    this.#held.set(append.to, { ...append, previous: { term, leader, index }, entries: [] });
+    this.#timer ??= this.#runtime.after(HOLD_MS, () => this.flush());
+    return true;
   }
 
-  /** One timer serves all held messages. Resetting it for each write would cost more than it saves. */
-  #hold(message: AppendEntries): void {
-    this.#held.set(message.to, message);
-    this.#timer ??= this.#runtime.after(HOLD_MS, () => {
-      this.#timer = null;
-      this.flush();
-    });
+  #announce({ committed }: AppendEntries): void {
+    if (committed > this.#announced.committed) this.#announced = { committed, at: this.#runtime.now() };
   }
-}
-
-function isNotice(message: Message): message is AppendEntries {
-  return message.type === 'appendEntries' && message.entries.length === 0;
 }
 
 /** Whether a response says the same as the last one. A term has one leader, so both go to the same node. */

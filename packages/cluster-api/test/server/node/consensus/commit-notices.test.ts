@@ -17,11 +17,9 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** Writes that follow each other closely, sent to a node that the test ignores. */
+/** A write was just committed, and announced to a node that the test ignores. */
 function writeOn(): void {
-  notices.send([append(9, { entries: 1 })]);
   notices.send([append(9, { committed: 1 })]);
-  notices.send([append(9, { entries: 1 })]);
   sent = [];
 }
 
@@ -50,70 +48,75 @@ function heartbeat(to: number): Message {
   };
 }
 
-test('while writes follow each other, the commit index waits for the next entries', () => {
+test('while writes follow each other, the commit index travels with some of the entries', () => {
+  for (let committed = 1; committed <= 7; committed += 1) {
+    const toAll = (entries: number) => [2, 3].map((to) => append(to, { entries, committed }));
+    if (committed % 3 !== 1) notices.send(toAll(0));
+    notices.send(toAll(1));
+    vi.advanceTimersByTime(1);
+  }
+  const announced = [1, 1, 1, 4, 4, 4, 7];
+  expect(sent).toEqual(
+    announced.flatMap((committed) => [2, 3].map((to) => append(to, { entries: 1, committed }))),
+  );
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('a commit index that was withheld from entries follows them in a notice', () => {
   writeOn();
-  const first = append(2, { entries: 1 });
-  const next = append(2, { entries: 1, committed: 1 });
-  notices.send([first]);
-  notices.send([append(2, { committed: 1 })]);
-  expect(sent).toEqual([first]);
-  notices.send([next]);
-  expect(sent).toEqual([first, next]);
+  notices.send([append(2, { entries: 3, committed: 2 })]);
   vi.runAllTimers();
-  expect(sent).toEqual([first, next]);
+  const previous = { term: 1, leader: 1, index: 3 };
+  expect(sent).toEqual([
+    append(2, { entries: 3, committed: 1 }),
+    { ...append(2, { committed: 2 }), previous },
+  ]);
 });
 
-test('after a single write the commit index is sent at once, and also after the first of many', () => {
-  notices.send([append(2, { entries: 1 }), append(3, { entries: 1 })]);
-  notices.send([append(2, { committed: 1 }), append(3, { committed: 1 })]);
-  expect(sent.slice(2)).toEqual([append(2, { committed: 1 }), append(3, { committed: 1 })]);
-  notices.send([append(2, { entries: 1 })]);
-  notices.send([append(2, { committed: 2 })]);
-  expect(sent.slice(4)).toEqual([append(2, { entries: 1 })]);
-});
-
-test('after a short pause the next write counts as a single one', () => {
+test('after a short pause the commit index is sent at once', () => {
   writeOn();
-  notices.send([append(2, { committed: 1 })]);
-  vi.advanceTimersByTime(5);
-  notices.send([append(2, { entries: 1 })]);
-  sent = [];
-  notices.send([append(2, { committed: 2 })]);
-  expect(sent).toEqual([append(2, { committed: 2 })]);
+  vi.advanceTimersByTime(3);
+  const messages = [
+    append(2, { entries: 1, committed: 1 }),
+    append(2, { committed: 2 }),
+    append(3, { committed: 2 }),
+  ];
+  for (const message of messages) notices.send([message]);
+  expect(sent).toEqual(messages);
   expect(vi.getTimerCount()).toBe(0);
 });
 
 test('without further entries the newest commit index is sent to each peer after a moment', () => {
   writeOn();
-  notices.send([append(2, { committed: 1 }), append(3, { committed: 1 })]);
-  notices.send([append(2, { committed: 2 })]);
+  notices.send([append(2, { committed: 2 }), append(3, { committed: 2 })]);
+  notices.send([append(2, { committed: 3 })]);
   expect(sent).toEqual([]);
   vi.runAllTimers();
-  expect(sent).toEqual([append(3, { committed: 1 }), append(2, { committed: 2 })]);
+  expect(sent).toEqual([append(3, { committed: 2 }), append(2, { committed: 3 })]);
   expect(vi.getTimerCount()).toBe(0);
 });
 
 test('it is sent at once when a client waits for it', () => {
   writeOn();
-  notices.send([append(2, { committed: 1 })]);
+  notices.send([append(2, { committed: 2 })]);
   notices.flush();
-  expect(sent).toEqual([append(2, { committed: 1 })]);
+  expect(sent).toEqual([append(2, { committed: 2 })]);
   vi.runAllTimers();
   expect(sent).toHaveLength(1);
 });
 
 test('only a message that contains the same information overtakes it', () => {
   writeOn();
-  notices.send([append(2, { committed: 1 }), append(3, { committed: 1 })]);
+  notices.send([append(2, { committed: 2 }), append(3, { committed: 2 })]);
   notices.send([heartbeat(2)]);
-  expect(sent).toEqual([append(2, { committed: 1 }), heartbeat(2)]);
+  expect(sent).toEqual([append(2, { committed: 2 }), heartbeat(2)]);
   notices.send([append(3, { entries: 1, inTerm: 2 })]);
-  expect(sent.slice(2)).toEqual([append(3, { committed: 1 }), append(3, { entries: 1, inTerm: 2 })]);
+  expect(sent.slice(2)).toEqual([append(3, { committed: 2 }), append(3, { entries: 1, inTerm: 2 })]);
 });
 
 test('a stopped node sends nothing more', () => {
   writeOn();
-  notices.send([append(2, { committed: 1 })]);
+  notices.send([append(2, { committed: 2 })]);
   notices.stop();
   expect(vi.getTimerCount()).toBe(0);
   expect(sent).toEqual([]);
