@@ -3,6 +3,7 @@ import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hostOf, SHARED_PATH, SHARED_VALUES } from '../../../examples/learner-capacity/fleet.ts';
 import { recordStatements } from '../../../test/harness/statements.ts';
+import { scheduler } from '../src/core/scheduler.ts';
 import { addGateway } from './support/test-gateway.ts';
 import { TestNode } from './support/test-node.ts';
 
@@ -87,4 +88,11 @@ test.for([
   await expectCosts(read, { ...LOCAL, reads: 0 });
   const readRole = async () => expect(await node.json('/self/node/role', '10.0.0.2')).toBe('web');
   await expectCosts(readRole, { ...LOCAL, reads: 1 });
+});
+
+test('a first read that waits for its turn also reads only the owner of its address', async () => {
+  const { node, expectCosts } = await fleet({ maxCachedClients: 16 });
+  const hasTime = vi.spyOn(scheduler, 'hasTimeFor').mockReturnValue(false);
+  onTestFinished(() => hasTime.mockRestore());
+  await expectCosts(() => node.json('/self', '10.0.0.2'), { ...LOCAL, reads: 5 });
 });

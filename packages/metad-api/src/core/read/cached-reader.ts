@@ -115,19 +115,24 @@ export class CachedReader {
     requester: Requester,
     readsLeft = MAX_READS,
   ): Answer | Promise<Answer> {
-    const result = this.read(question, requester, true);
     const { client } = question;
+    let before: Entitlement | undefined;
+    const result = this.read(question, requester, () => {
+      before = this.#entitlements.current(client);
+    });
     if (!(result instanceof Promise) || client === null) return result;
-    const entitlement = this.#entitlements.current(client);
     return result.then((answer) => {
-      if (this.#isStillAllowed(answer, client, entitlement)) return answer;
+      if (before === undefined || this.#isStillAllowed(answer, client, before)) return answer;
       if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#feed.version);
       return this.readForGuest(question, requester, readsLeft - 1);
     });
   }
 
-  /** The body shows the state at the version of the response. Returns a promise if the response is large, or the node is busy. */
-  read(question: MetadataQuery, requester: Requester, isGuest = false): Answer | Promise<Answer> {
+  /**
+   * The body shows the state at the version of the response. Returns a promise if the response is large, or the node is
+   * busy. Only a guest's read has `onLong`: see `Patience`.
+   */
+  read(question: MetadataQuery, requester: Requester, onLong?: () => void): Answer | Promise<Answer> {
     const own =
       question.guestAddress === undefined
         ? null
@@ -141,7 +146,7 @@ export class CachedReader {
         (view, newest) => this.#ask(question, view, newest),
         question.form,
         requester,
-        isGuest ? patienceOf(question, this.#clock.now()) : undefined,
+        onLong && patienceOf(question, this.#clock.now(), onLong),
       );
     }
     this.#hits += 1;
@@ -218,11 +223,12 @@ export class CachedReader {
 /**
  * Boot files are never refused. Nor are waiting clients while their own timeout lasts: they get a later version instead.
  */
-function patienceOf({ path, isEvent = false, waitsUntil }: MetadataQuery, now: number): Patience {
+function patienceOf(question: MetadataQuery, now: number, onLong: () => void): Patience {
+  const { path, isEvent = false, waitsUntil } = question;
   const isBoot = isSourcePath(path);
   const until = isEvent || isBoot ? Number.POSITIVE_INFINITY : (waitsUntil ?? now);
   const isWait = isEvent || waitsUntil !== undefined;
-  return { deadline: until + MAX_DELAY_MS, isWait, queue: isBoot ? 'boots' : 'requests' };
+  return { deadline: until + MAX_DELAY_MS, isWait, queue: isBoot ? 'boots' : 'requests', onLong };
 }
 
 function noteAccess({ response, path }: MetadataQuery, entitlement: Entitlement): void {

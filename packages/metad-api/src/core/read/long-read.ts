@@ -34,9 +34,11 @@ export interface Patience {
   readonly isWait: boolean;
   /** Where the request waits if the node has no time for it. */
   readonly queue: QueueName;
+  /** Called when the read turns out to need more than one turn of the event loop. */
+  readonly onLong?: () => void;
 }
 
-export interface ReadRequest extends Omit<Patience, 'queue'> {
+export interface ReadRequest extends Pick<Patience, 'deadline' | 'isWait'> {
   readonly requester: Requester;
   /** Creates the request's job, for a view of the newest state. */
   jobAt(view: StateView, version: Version, shared: SharedParts): Job;

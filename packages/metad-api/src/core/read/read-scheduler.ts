@@ -84,6 +84,7 @@ export class ReadScheduler {
     const read = (): Answer | Promise<Answer> => {
       const first = this.#attempt(ask, this.#longReads.hasBacklog ? 1 : MAX_STEPS_AT_ONCE);
       if (!(first instanceof Attempt)) return first;
+      patience?.onLong?.();
       return this.#longReads
         .join(first.keys, { deadline, isWait, requester, jobAt: jobOf(ask) })
         .then((outcome) => (outcome.type === 'ok' ? outcome.value : refusal(outcome.problem)));
