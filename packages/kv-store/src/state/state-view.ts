@@ -1,5 +1,6 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { verifyRow } from '../apply/checksums/row-checksums.ts';
 import { type ErasableVersions, findErasable } from '../apply/erase.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
@@ -12,7 +13,7 @@ import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
-import { decodeLogId, type LogIdRow } from '../log/entry-codec.ts';
+import { decodeLogId } from '../log/entry-codec.ts';
 import { GrantTexts } from './grant-texts.ts';
 import { type KeptBranch, KeptBranches } from './kept-branches.ts';
 import { VersionEffects } from './version-effects.ts';
@@ -87,7 +88,8 @@ export class StateView {
 
   /** The last entry that this version includes. */
   applied(): LogId {
-    return decodeLogId(this.#row().applied);
+    const { term, leader, index } = this.#row();
+    return decodeLogId([term, leader, index]);
   }
 
   /** The feature level of the cluster at this version. */
@@ -116,7 +118,7 @@ export class StateView {
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
     const { from, to } = rangeBelow(path);
-    return this.#open().trees[tree].leaves.all(path, from, to);
+    return this.#leavesOf(this.#open().trees[tree].leaves.all(path, from, to));
   }
 
   /** The first `limit` values after the path `after` (null = from the start), in byte order. Includes hidden values. */
@@ -144,9 +146,17 @@ export class StateView {
   ): Leaf[] {
     const { firstPage, nextPage } = this.#open().trees[tree];
     const { from, to } = rangeBelow(path);
-    if (page.after === null) return firstPage.all(path, from, to, page.limit);
+    if (page.after === null) return this.#leavesOf(firstPage.all(path, from, to, page.limit));
     const isWithin = page.after !== path && isAtOrBelow(page.after, path);
-    return nextPage.all(isWithin ? page.after : from, to, page.limit);
+    return this.#leavesOf(nextPage.all(isWithin ? page.after : from, to, page.limit));
+  }
+
+  /** Verifies the rows here, because the view would pass a second copy of each row to JavaScript. */
+  #leavesOf(rows: readonly TreeRow[]): Leaf[] {
+    return rows.map(([path, hidden, value, setAt, checksum]) => {
+      verifyRow(this.#db, checksum, [path, hidden, value, setAt]);
+      return [path, value];
+    });
   }
 
   /** The history has all changes after this version, except those that were too large. */
@@ -309,14 +319,11 @@ export class StateView {
       .map(([host, rules]) => [host, decodeRules(rules)]);
   }
 
-  #row() {
+  #row(): StateRow {
     const statements = this.#open();
     this.#state ??= statements.state.get() ?? null;
-    const row = this.#state;
-    assert(row !== null, 'the table "state" must have a row');
-    const [term, leader, index, version, digest, featureLevel, historyStart] = row;
-    const applied: LogIdRow = [term, leader, index];
-    return { applied, version, digest, featureLevel, historyStart };
+    assert(this.#state !== null, 'the table "state" must have a row');
+    return this.#state;
   }
 
   /** Asserts that the transaction is still open, and returns the statements. */
@@ -336,7 +343,11 @@ export class StateView {
   }
 }
 
-type StateRow = [...LogIdRow, version: number, digest: string, featureLevel: number, historyStart: number];
+type StateRow = Record<keyof LogId | 'version' | 'featureLevel' | 'historyStart', number> & {
+  digest: string;
+};
+
+type TreeRow = [path: string, hidden: number, value: string, version: number, checksum?: number | null];
 
 /** `expired` is null if the table `undo` has no row for the version. Only the history can have its old values then. */
 type HistoryRow = [
@@ -356,12 +367,10 @@ const LIMIT_PARAMETER = 'CAST(? AS INTEGER)';
 
 function prepareStatements(db: Database.Database) {
   return {
-    state: db
-      .prepare<[], StateRow>(
-        `SELECT applied_term, applied_leader, applied_index, version, lower(hex(digest)), feature_level,
-           history_start FROM state`,
-      )
-      .raw(),
+    state: db.prepare<[], StateRow>(
+      `SELECT applied_term AS term, applied_leader AS leader, applied_index AS "index", version,
+         lower(hex(digest)) AS digest, feature_level AS featureLevel, history_start AS historyStart FROM state`,
+    ),
     trees: { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') },
     rules: db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
     allRules: db
@@ -405,20 +414,22 @@ function prepareAdditions(db: Database.Database) {
 }
 
 function prepareTree(db: Database.Database, table: TreeName) {
-  const shown = `SELECT path, value FROM ${table} WHERE hidden = 0`;
+  // The subquery verifies a hidden row, because damage could have hidden it.
+  const shown = `SELECT * FROM main.${table} AS stored
+    WHERE (hidden = 0 OR (SELECT hidden FROM ${table} WHERE path = stored.path) = 0)`;
   // A value that has rows below it is hidden, so only one of the two parts has rows.
   const leaves = `${shown} AND path = ? UNION ALL ${shown} AND path >= ? AND path < ? ORDER BY path`;
   return {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
-    leaves: db.prepare<[path: string, from: string, to: string], Leaf>(leaves).raw(),
+    leaves: db.prepare<[path: string, from: string, to: string], TreeRow>(leaves).raw(),
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
     firstPage: db
-      .prepare<[path: string, from: string, to: string, limit: number], Leaf>(
+      .prepare<[path: string, from: string, to: string, limit: number], TreeRow>(
         `${leaves} LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
     nextPage: db
-      .prepare<[after: string, to: string, limit: number], Leaf>(
+      .prepare<[after: string, to: string, limit: number], TreeRow>(
         `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
