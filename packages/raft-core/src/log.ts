@@ -15,8 +15,8 @@ import type { InitialState, LogReader } from './log-reader.ts';
 import { LogTail } from './log-tail.ts';
 import type { SnapshotMeta } from './message.ts';
 
-/** A small entry takes several times its size in memory, so the tail also limits the number of entries. */
-export const MAX_TAIL_ENTRIES = 8192;
+/** In a longer tail, entries outlive V8's young generation, which costs more than reading them for a lagging peer. */
+export const MAX_TAIL_ENTRIES = 256;
 
 /**
  * The log of this node, and all indexes into it:

@@ -13,6 +13,8 @@ const MAX_DEFAULT_BYTES = 160 * MIB;
 const DEFAULT_PART = 1 / 4;
 const PARSED_WRITES_PART = 1 / 16;
 const UNSENT_RESPONSES_PART = 1 / 4;
+/** A larger cache slows the writer down, because SQLite scans all cached pages at most commits that have split a page. */
+const MAX_WRITER_BYTES = 4 * MIB;
 
 /** Estimated size of one cached client: its owner, and its entitlement with a few rules. */
 const CLIENT_BYTES = 2048;
@@ -51,7 +53,7 @@ export function cacheSizes(cacheBytes = defaultCacheBytes()): CacheSizes {
   return {
     answerBytes: part(65),
     clients: Math.floor(part(20) / CLIENT_BYTES),
-    writerBytes: part(10),
+    writerBytes: Math.min(part(10), MAX_WRITER_BYTES),
     readerBytes: part(5),
   };
 }
