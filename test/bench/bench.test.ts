@@ -23,7 +23,7 @@ const TABLES = {
     'CPU µs of each thread for one request',
     'times bare Node',
   ],
-  register: ['registrations', 'PUT /v1/hosts/NAME', 'CPU ms'],
+  register: ['registrations', 'PUT /v1/hosts/NAME', 'CPU ms', 'CPU µs of each thread'],
   read: ['reads', 'GET /self/node, JSON, a follower', 'linearizable, a learner', 'comparison'],
   wake: ['from a write to a waiter', 'metad, a long poll'],
   ...(missingGo === null && {

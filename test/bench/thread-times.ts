@@ -22,9 +22,9 @@ export class ThreadTimes {
   /** Microseconds for each request, in the last pass. */
   readonly #rows = new Map<string, number[]>();
 
-  /** Returns a cell that also measures the threads of these processes. */
-  watch<T extends Cell>(cell: T, leader: Process, all: readonly Process[]): T {
-    const roles = [[leader], all.filter(({ pid }) => pid !== leader.pid)];
+  /** Returns a cell that also measures the threads of these processes. The first process is the leader. */
+  watch<T extends Cell>(cell: T, servers: readonly Process[]): T {
+    const roles = [servers.slice(0, 1), servers.slice(1)];
     const run = async () => {
       const clocks = roles.flatMap((role) =>
         Object.values(THREADS).map((threads) => role.map((one) => new CpuClock(one, threads))),

@@ -20,7 +20,9 @@ const WAKE_STAGES: Readonly<Record<string, Case>> = {
 
 /** Measures requests that each do one stage more than the previous one, so that the difference is the cost of that stage. */
 export async function measureReadStages(options: SuiteOptions): Promise<void> {
-  printStages('stages of a first read', await measureFirstRead(options));
+  const firstRead = await measureFirstRead(options);
+  const floor = firstRead[0]?.[1] ?? 0;
+  printStages('stages of a first read', firstRead, floor);
   const count = Math.max(Math.ceil(MEMBERS * options.scale), 5);
   const stages: [string, number][] = [];
   for (const [stage, workload] of Object.entries(WAKE_STAGES)) {
@@ -29,7 +31,7 @@ export async function measureReadStages(options: SuiteOptions): Promise<void> {
     if (firstFailure !== null) console.log(`first failure of "${stage}": ${firstFailure}\n`);
     stages.push([stage, (1000 * cpuMs) / count]);
   }
-  printStages('stages of a wake-up', stages);
+  printStages('stages of a wake-up', stages, floor);
 }
 
 async function measureFirstRead({ dir, passes, scale }: SuiteOptions): Promise<[string, number][]> {
@@ -72,13 +74,15 @@ async function measureFirstRead({ dir, passes, scale }: SuiteOptions): Promise<[
   return Object.keys(warmUp).map((stage) => [stage, median(results.map((result) => result[stage]))]);
 }
 
-function printStages(title: string, stages: readonly (readonly [string, number])[]): void {
+/** `floor` is the cost of one request and its response in a bare `node:http` server. */
+function printStages(title: string, stages: readonly (readonly [string, number])[], floor: number): void {
   printTable(
-    [title, 'CPU µs', 'so far'],
+    [title, 'CPU µs', 'so far', 'times node:http'],
     stages.map(([stage, total], i) => [
       stage,
       digits(total - (stages[i - 1]?.[1] ?? 0), 1),
       digits(total, 1),
+      digits(total / floor, 1),
     ]),
   );
 }

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { loadCell, measure } from '../cells.mjs';
 import { startCluster } from '../cluster.mjs';
 import { etcdVersion, startEtcd } from '../etcd.mjs';
-import { cpuSeconds } from '../processes.mjs';
+import { cpuSeconds, startBareLogs } from '../processes.mjs';
 import { digits, printRates, printTable } from '../report.mjs';
+import { ThreadTimes } from '../thread-times.ts';
 
 const CONNECTIONS = [1, 16, 64];
 const WARM_UP_SECONDS = 8;
@@ -14,12 +15,14 @@ const NAME = 'host-{h8}';
 const MAPPING = { node: `/nodes/${NAME}`, cluster: '/clusters/shop' };
 const RULES = Object.values(MAPPING).map((path) => ({ path, mode: 1 }));
 const DATA = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`key-${i}`, `value-${i}.of.${NAME}`]));
+const BODY = JSON.stringify({ addresses: ['{a}'], mapping: MAPPING, rules: RULES, data: DATA });
+const REQUEST = { method: 'PUT', path: `/v1/hosts/${NAME}`, body: BODY };
 
 interface Way {
   readonly name: string;
   readonly port: number;
   readonly request: { readonly method: string; readonly path: string; readonly body: string };
-  /** Its three servers. */
+  /** Its three servers, beginning with the leader. */
   readonly servers: readonly { readonly pid: number }[];
   readonly stop: () => Promise<unknown>;
 }
@@ -41,7 +44,7 @@ export async function measureRegistrations(options: {
   const { dir, seconds, passes, scale } = options;
   mkdirSync(dir, { recursive: true });
   const version = etcdVersion();
-  const ways = [await ourWay(dir), ...(version === null ? [] : [await etcdWay(dir)])];
+  const ways = [await ourWay(dir), await bareWay(dir), ...(version === null ? [] : [await etcdWay(dir)])];
   console.log(
     `Each request registers a new machine: an address, a mapping, two rules and 12 values. ${version ?? 'No etcd on the PATH'}.\n`,
   );
@@ -56,24 +59,33 @@ export async function measureRegistrations(options: {
     return { ...result, cpuMs: (1000 * (used() - before)) / result.total };
   };
   for (const way of ways) await run(way, 64, Math.max(WARM_UP_SECONDS * scale, 0.2));
+  const threads = new ThreadTimes();
   const cells = CONNECTIONS.flatMap((connections) =>
-    ways.map((way) => ({ name: way.name, connections, run: () => run(way, connections, seconds) })),
+    ways.map((way) =>
+      threads.watch({ name: way.name, connections, run: () => run(way, connections, seconds) }, way.servers),
+    ),
   );
   const rows: Row[] = await measure(cells, passes);
   for (const way of ways) await way.stop();
   print(rows, ways);
+  threads.print();
 }
 
 async function ourWay(dir: string): Promise<Way> {
   const cluster = await startCluster(join(dir, 'metad'));
-  const body = JSON.stringify({ addresses: ['{a}'], mapping: MAPPING, rules: RULES, data: DATA });
+  const leader = await cluster.leader();
   return {
     name: 'PUT /v1/hosts/NAME, to the leader',
-    port: (await cluster.leader()).manage,
-    request: { method: 'PUT', path: `/v1/hosts/${NAME}`, body },
-    servers: cluster.nodes.flatMap(({ child }) => child ?? []),
+    port: leader.manage,
+    request: REQUEST,
+    servers: [...new Set([leader, ...cluster.nodes])].map(({ child }) => child),
     stop: cluster.stop,
   };
+}
+
+async function bareWay(dir: string): Promise<Way> {
+  const { port, children, stop } = await startBareLogs(dir);
+  return { name: 'bare Node: HTTP and three logs', port, request: REQUEST, servers: children, stop };
 }
 
 /** The mapping and the rules are one key each. etcd keeps no indexes, and does not check that the address is free. */
@@ -88,7 +100,7 @@ async function etcdWay(dir: string): Promise<Way> {
     name: 'etcd, POST /v3/kv/txn with 14 puts, to the leader',
     port: etcd.leader.client,
     request: { method: 'POST', path: '/v3/kv/txn', body: JSON.stringify({ success }) },
-    servers: etcd.children,
+    servers: [...new Set([etcd.leader.child, ...etcd.children])],
     stop: etcd.stop,
   };
 }

@@ -64,10 +64,10 @@ export async function measureWrites({ dir, seconds, passes, scale }) {
   const everywhere = cluster.nodes.map((node) => node.cluster);
   const stages = new StageTimes(leader);
   const threads = new ThreadTimes();
-  const nodes = [leader.child, cluster.nodes.map(({ child }) => child)];
-  const servers = { [BARE]: [bare.children[0], bare.children], [ETCD]: [etcd?.leader.child, etcd?.children] };
+  const nodes = [leader, ...cluster.nodes].map(({ child }) => child);
+  const servers = { [BARE]: bare.children, [ETCD]: etcd && [etcd.leader.child, ...etcd.children] };
   const timedCell = (name, connections) =>
-    threads.watch(cell(name, connections), ...(servers[name] ?? nodes));
+    threads.watch(cell(name, connections), [...new Set(servers[name] ?? nodes)]);
   const rows = await measure(
     [
       { name: SYNC, connections: 1, run: () => runJob('bare-sqlite.mjs', { dir, seconds, value: VALUE }) },
