@@ -123,7 +123,8 @@ export class Members {
           }
           if (accept !== EVENT_STREAM && changesFrom !== 'etcd') ask();
           this.#check(member, body);
-          if (changesFrom !== 'metad' || small?.cursor !== '') this.#ready.add(member);
+          // A stream begins with a short event that has no data.
+          if (changesFrom !== 'metad' || body.size >= this.#following.minBytes) this.#ready.add(member);
         },
       },
       changesFrom === 'etcd',
