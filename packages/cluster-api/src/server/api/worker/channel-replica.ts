@@ -347,7 +347,7 @@ export class ChannelReplica implements Replica {
 
   #ask<T>(waiting: Map<number, (answer: T) => void>, message: (id: number) => ToConsensus): Promise<T> {
     return new Promise((resolve) => {
-      const id = this.#nextId();
+      const id = ++this.#lastId;
       waiting.set(id, resolve);
       this.#post(message(id));
     });
@@ -355,11 +355,6 @@ export class ChannelReplica implements Replica {
 
   #post(message: ToConsensus, moved?: readonly ArrayBuffer[]): void {
     this.#channel.postMessage(message, moved);
-  }
-
-  #nextId(): number {
-    this.#lastId += 1;
-    return this.#lastId;
   }
 }
 

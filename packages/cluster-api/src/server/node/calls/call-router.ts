@@ -114,8 +114,9 @@ export class CallRouter {
   }
 
   async #route(call: Call, signal?: AbortSignal): Promise<CallOutcome> {
-    const { runtime, node, tickMs, leaderWaitMs } = this.#options;
-    const timeoutMs = this.#timeoutMs(call);
+    const { runtime, node, tickMs, leaderWaitMs, proposeTimeoutMs, membershipTimeoutMs } = this.#options;
+    const isShort = call.type === 'propose' || call.type === 'transferLeader';
+    const timeoutMs = isShort ? proposeTimeoutMs : membershipTimeoutMs;
     const startedAt = runtime.now();
     const deadline = startedAt + timeoutMs;
     const leaderDeadline = startedAt + Math.min(leaderWaitMs, timeoutMs);
@@ -145,16 +146,6 @@ export class CallRouter {
     return leader === node.id
       ? leaderCalls.execute(call, signal)
       : this.#forwarder.forward(call, leader, timeoutMs, signal);
-  }
-
-  #timeoutMs(call: Call): number {
-    switch (call.type) {
-      case 'propose':
-      case 'transferLeader':
-        return this.#options.proposeTimeoutMs;
-      default:
-        return this.#options.membershipTimeoutMs;
-    }
   }
 }
 
