@@ -161,7 +161,10 @@ test('each statement finds its rows in the same way when it verifies their check
         plan.replaceAll(/COVERING |(?<=SEARCH|SCAN|SUBQUERY) \S+/g, ''),
       ]),
     );
-  const plain = plansAt(ROW_CHECKSUMS_LEVEL - 1);
+  // An insert of values finds no rows, and gains a column for the checksum.
+  const plain = [...plansAt(ROW_CHECKSUMS_LEVEL - 1)].filter(
+    ([sql]) => !/^INSERT OR FAIL .* VALUES /.test(sql),
+  );
   expect(Object.fromEntries(plansAt(ROW_CHECKSUMS_LEVEL))).toMatchObject(Object.fromEntries(plain));
 });
 
