@@ -4688,16 +4688,6 @@ paths:
           in: query
         - schema:
             type: string
-            enum:
-              - "true"
-              - "false"
-            description: If false, return pages that omit the values that belong to a lease
-          required: false
-          description: If false, return pages that omit the values that belong to a lease
-          name: leased
-          in: query
-        - schema:
-            type: string
             description: Format JSON with line breaks; "false" turns it off
           required: false
           description: Format JSON with line breaks; "false" turns it off
@@ -5312,16 +5302,6 @@ paths:
           required: false
           description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
-          in: query
-        - schema:
-            type: string
-            enum:
-              - "true"
-              - "false"
-            description: If false, return pages that omit the values that belong to a lease
-          required: false
-          description: If false, return pages that omit the values that belong to a lease
-          name: leased
           in: query
         - schema:
             type: string
@@ -5942,16 +5922,6 @@ paths:
           required: false
           description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
-          in: query
-        - schema:
-            type: string
-            enum:
-              - "true"
-              - "false"
-            description: If false, return pages that omit the values that belong to a lease
-          required: false
-          description: If false, return pages that omit the values that belong to a lease
-          name: leased
           in: query
         - schema:
             type: string
@@ -6599,16 +6569,6 @@ paths:
           required: false
           description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
-          in: query
-        - schema:
-            type: string
-            enum:
-              - "true"
-              - "false"
-            description: If false, return pages that omit the values that belong to a lease
-          required: false
-          description: If false, return pages that omit the values that belong to a lease
-          name: leased
           in: query
         - schema:
             type: string
