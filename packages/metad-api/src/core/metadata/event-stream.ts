@@ -9,7 +9,7 @@ import { isEmptyPatch, patchStreamEvent } from '../patch/patch-answer.ts';
 import { scheduler } from '../scheduler.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../wait/deadlines.ts';
-import type { WaitEnd, Waiter, WaitQuery } from '../wait/waiter.ts';
+import type { WaitEnd, Waiter, WaitListener, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { heartbeat, OPENING, STOPPING, type StateEvent, stateEventOf } from './state-event.ts';
 
@@ -45,13 +45,17 @@ const MAX_UNREAD_HEARTBEATS = 4;
  * each change. After each event the stream waits for changes after the version that it sent, so the guarantees of long
  * polls apply: no change is missed. A slow client skips states. It gets the newest state when it is ready, never a
  * backlog.
+ *
+ * A waiting stream holds no promise or closure from its last event. With thousands of streams, moving such objects to the
+ * old generation and collecting them there would take a fifth of the time.
  */
-export class EventStream implements Timed {
+export class EventStream implements Timed, WaitListener<WaitQuery> {
   /** The deadline of the next heartbeat. */
   deadlineSlot: number | null = null;
   readonly fields: readonly string[];
   readonly #request: StreamRequest;
   readonly #streams: EventStreams;
+  readonly #closed = Promise.withResolvers<void>();
   #sink: EventSink | null = null;
   #waiter: Waiter | null = null;
   /** Whether the client has yet to read what was sent. */
@@ -93,7 +97,10 @@ export class EventStream implements Timed {
     this.#streams.add(this);
     const stopWatchingClient = this.#request.onGone(() => this.#finish('gone'));
     try {
-      await this.#follow(sink);
+      this.#write(sink, OPENING);
+      if (this.#request.since === null) void this.#sendNext('changed');
+      else this.#waitAfter(this.#request.since);
+      await this.#closed.promise;
     } finally {
       stopWatchingClient();
       this.#streams.delete(this);
@@ -143,31 +150,32 @@ export class EventStream implements Timed {
     if ((await this.#request.findProblem()) !== null) this.stop();
   }
 
-  async #follow(sink: EventSink): Promise<void> {
-    let seen = this.#request.since;
-    this.#write(sink, OPENING);
-    while (this.#end === null) {
-      const end = seen === null ? 'changed' : await this.#untilChange(seen);
-      this.#waiter = null;
-      if (end !== 'changed') this.#finish(end);
-      if (this.#isBlocked) await this.#untilWritable();
-      // The condition of this node may have changed during the wait.
-      if (this.#end === null && (await this.#request.findProblem()) !== null) this.stop();
-      if (this.#end === null) seen = await this.#sendState(sink);
-      if (this.#end === null) this.#writtenVersion = seen ?? 0;
+  #waitAfter(since: Version | null): void {
+    if (this.#end !== null || since === null) this.#closed.resolve();
+    else {
+      this.#writtenVersion = since;
+      const options = { since, jitterMs: this.#request.jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
+      this.#waiter = this.#streams.waiters.hold(this.#request, options, this);
     }
   }
 
-  #untilChange(since: Version): Promise<WaitEnd> {
-    const { jitterMs, copy } = this.#request;
-    const options = { since, jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
-    return new Promise<WaitEnd>((resolve) => {
-      const onWaitEnd = (_: WaitQuery, end: WaitEnd, unchangedUntil: number): void => {
-        if (copy !== null) copy.unchangedUntil = unchangedUntil;
-        resolve(end);
-      };
-      this.#waiter = this.#streams.waiters.hold(this.#request, options, { onWaitEnd });
-    });
+  onWaitEnd(_: WaitQuery, end: WaitEnd, unchangedUntil: number): void {
+    this.#waiter = null;
+    if (this.#request.copy !== null) this.#request.copy.unchangedUntil = unchangedUntil;
+    void this.#sendNext(end);
+  }
+
+  async #sendNext(end: WaitEnd): Promise<void> {
+    try {
+      if (end !== 'changed') this.#finish(end);
+      if (this.#isBlocked) await this.#untilWritable();
+      // The condition of this node may have changed during the wait.
+      const problem = this.#end === null ? this.#request.findProblem() : null;
+      if (problem !== null && (await problem) !== null) this.stop();
+      this.#waitAfter(this.#end === null && this.#sink !== null ? await this.#sendState(this.#sink) : null);
+    } catch (error) {
+      this.#closed.reject(error);
+    }
   }
 
   /** The state is read and rendered only when the client is ready for it. */

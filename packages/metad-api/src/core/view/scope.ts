@@ -11,6 +11,8 @@ import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 export interface QueryScope {
   /** Only changes at or below these paths matter. */
   readonly interests: readonly string[];
+  /** Whether `shows` is true for every leaf at or below the interests. */
+  readonly showsAll: boolean;
   /**
    * The parts of the response that are merged from layers: several targets of one mapping key, of which later ones win.
    */
@@ -21,7 +23,13 @@ export interface QueryScope {
   merges(path: string): boolean;
 }
 
-const NOTHING: QueryScope = { interests: [], layered: [], shows: () => false, merges: () => false };
+const NOTHING: QueryScope = {
+  interests: [],
+  showsAll: true,
+  layered: [],
+  shows: () => false,
+  merges: () => false,
+};
 
 /**
  * Returns the scope of a client's request. `entitlement` has its rules and its mapping, and `path` is the canonical path
@@ -51,6 +59,11 @@ class DataScope implements QueryScope {
     // Watch the entire layers, because a leaf outside the requested path can turn a branch above that path into a list.
     const readPaths = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
     this.interests = [...new Set(readPaths.flatMap((source) => access.searchPaths(source)))];
+  }
+
+  get showsAll(): boolean {
+    if (this.#isMappedRoot || this.#sources.some(isLayered)) return false;
+    return this.interests.every((path) => this.#access.allowsAllBelow(path));
   }
 
   get layered(): readonly MappedSource[] {

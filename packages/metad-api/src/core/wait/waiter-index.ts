@@ -29,6 +29,8 @@ export interface WaiterGroup<W extends object> {
   /** See `scopeKey`. */
   readonly key: ScopeKey;
   readonly scope: QueryScope;
+  /** A copy of `scope.showsAll`, which is slow to compute. */
+  readonly showsAll: boolean;
   waiters: CompactSet<W>;
 }
 
@@ -86,9 +88,9 @@ export class WaiterIndex<W extends Indexed<W>> {
   eachShown(path: string, visit: (waiter: W, mayBeShadowed: boolean) => void): void {
     if (this.#byInterest.isEmpty) return;
     for (let ancestor: string | null = path; ancestor !== null; ancestor = parentOf(ancestor)) {
-      for (const { scope, waiters } of this.#byInterest.get(ancestor)) {
+      for (const { scope, showsAll, waiters } of this.#byInterest.get(ancestor)) {
         if (waiters === null) continue;
-        const isShown = scope.shows(path);
+        const isShown = showsAll || scope.shows(path);
         if (isShown || scope.merges(path)) for (const waiter of itemsOf(waiters)) visit(waiter, !isShown);
       }
     }
@@ -118,11 +120,12 @@ export class WaiterIndex<W extends Indexed<W>> {
   }
 
   #createGroup(key: ScopeKey, { entitlement, path }: W): WaiterGroup<W> {
-    const group: WaiterGroup<W> = { path, key, scope: scopeOf(entitlement, path), waiters: null };
+    const scope = scopeOf(entitlement, path);
+    const group: WaiterGroup<W> = { path, key, scope, showsAll: scope.showsAll, waiters: null };
     const atPath = this.#groups.get(path);
     if (atPath === undefined) this.#groups.set(path, new Map([[key, group]]));
     else atPath.set(key, group);
-    for (const interest of group.scope.interests) this.#byInterest.add(interest, group);
+    for (const interest of scope.interests) this.#byInterest.add(interest, group);
     this.#emptyGroups += 1;
     return group;
   }
