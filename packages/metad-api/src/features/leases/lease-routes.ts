@@ -126,9 +126,12 @@ export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
     ifAllowed(c, (name) => acquire(c, { ...c.req.valid('json'), name }, renew, parts)),
   );
   addRoute(app, RELEASE, (c) =>
-    ifAllowed(c, (name) =>
-      propose(c, { operations: [{ type: 'releaseLease', name, token: c.req.valid('query').token }] }, parts),
-    ),
+    ifAllowed(c, (name) => {
+      const { token } = c.req.valid('query');
+      const released = propose(c, { operations: [{ type: 'releaseLease', name, token }] }, parts);
+      parts.leaseWaits.expectRelease(name);
+      return released;
+    }),
   );
   addRoute(app, RENEW, (c) =>
     ifAllowed(c, async (name) => {

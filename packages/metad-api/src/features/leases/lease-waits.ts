@@ -30,7 +30,7 @@ export class LeaseWaits {
     });
   }
 
-  /** Resolves to null as soon as the lease is free in this node's state. */
+  /** Resolves to null as soon as the lease is free in this node's state, or will probably be free for the next write. */
   async untilFree(name: string, timeoutMs: number, requester: Requester): Promise<Problem | null> {
     if (!this.#feed.isLive) return STOPPING;
     const share = this.budget.take(requester.claimant);
@@ -49,6 +49,15 @@ export class LeaseWaits {
       this.#deadlines.delete(wait);
       this.budget.giveBack(share.value);
     }
+  }
+
+  /**
+   * Call it after proposing a release. The oldest waiting request then proposes its acquisition right behind the release,
+   * so that one commit covers both. If the release is refused, that request waits again.
+   */
+  expectRelease(name: string): void {
+    const oldest = this.#waits.values().find((wait) => wait.name === name);
+    oldest?.settle(null);
   }
 
   /** Call it after the feed has stopped. */

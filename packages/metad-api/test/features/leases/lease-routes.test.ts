@@ -72,6 +72,31 @@ test('one waiting request gets a released lease, and the others wait until their
   await waiting(port, 0);
 });
 
+test('a waiting request proposes its acquisition before the release is committed, and outlasts a refused release', async () => {
+  const port = ManagePort.open(LEASES_LEVEL);
+  const { replica } = port.node;
+  await acquire(port, '/l');
+  const next = acquire(port, '/l', { wait: 30 });
+  await waiting(port, 1);
+  expect(await port.status('DELETE /v1/leases/l?token=2')).toBe(412);
+  await waiting(port, 1);
+
+  const commit = Promise.withResolvers<void>();
+  const propose = replica.propose.bind(replica);
+  const spy = vi
+    .spyOn(replica, 'propose')
+    .mockImplementation((write) => commit.promise.then(() => propose(write)));
+  const released = port.status('DELETE /v1/leases/l?token=1');
+  await waitFor(() =>
+    expect(spy.mock.calls.map(([{ operations }]) => operations[0]?.type)).toEqual([
+      'releaseLease',
+      'acquireLease',
+    ]),
+  );
+  commit.resolve();
+  expect([await released, (await next).token]).toEqual([200, 3]);
+});
+
 test('a retried acquisition gets the same lease for its whole duration, but never a lease that has ended', async () => {
   const port = ManagePort.open(LEASES_LEVEL);
   const key = { 'idempotency-key': 'k' };
