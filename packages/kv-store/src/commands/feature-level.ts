@@ -38,9 +38,6 @@ export const ERASES_HIDDEN_LEVEL = 4;
 /** The time of the state may go back, and the signing keys can get new dates. */
 export const CORRECTED_TIME_LEVEL = 4;
 
-/** A command may have a tag: see tag.ts. */
-export const TAGS_LEVEL = 4;
-
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;
 

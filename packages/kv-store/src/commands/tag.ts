@@ -1,6 +1,6 @@
 /*
  * A node that forwards a write recognizes its log entry by a tag. The tag precedes the bytes of the command, and has no
- * effect on the state. It needs `TAGS_LEVEL`.
+ * effect on the state. It needs feature level 4.
  */
 
 export interface Tag {
