@@ -10,11 +10,15 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { untilHighestLevel } from '../faults/feature-level.ts';
 import { Cluster } from '../harness/cluster.ts';
+import { median } from './cells.mjs';
 import { CpuClock } from './cpu-clock.ts';
 import { etcdVersion, startEtcd } from './etcd.mjs';
 
 const LEASES = Number(process.argv[2] ?? 10_000);
-const CONNECTIONS = 64;
+/** A batch of renewals is at most as large as the number of connections. */
+const CONNECTIONS = [64, 256];
+const WARM_UP_ROUNDS = 2;
+const ROUNDS = 3;
 const WARM_UP_LOCKS = 500;
 const TAKEOVERS = 41;
 /** Longer than the 100 ms that etcd needs to start a watch, which would otherwise delay its takeover. */
@@ -45,23 +49,31 @@ function call<T>(port: number, method: string, path: string, body?: unknown): Pr
   });
 }
 
-async function inParallel(actions: readonly Action[]): Promise<void> {
+async function inParallel(actions: readonly Action[], connections = 256): Promise<void> {
   const left = actions.values();
   const work = async () => {
     for (const action of left) await action();
   };
-  await Promise.all(Array.from({ length: CONNECTIONS }, work));
+  await Promise.all(Array.from({ length: connections }, work));
 }
 
 async function measure(name: string, { pids, grant, lock }: Subject): Promise<void> {
   const renewals: Action[] = [];
   await inParallel(Array.from({ length: LEASES }, () => async () => renewals.push(await grant())));
-  await inParallel(renewals);
+  for (let round = 0; round < WARM_UP_ROUNDS; round += 1) await inParallel(renewals);
   const clocks = pids.map((pid) => new CpuClock({ pid }));
   const cpuMs = () => clocks.reduce((sum, clock) => sum + clock.ms(), 0);
-  const before = cpuMs();
-  await inParallel(renewals);
-  const renewalUs = ((cpuMs() - before) / LEASES) * 1000;
+  for (const connections of CONNECTIONS) {
+    const costs: number[] = [];
+    while (costs.length < ROUNDS) {
+      const before = cpuMs();
+      await inParallel(renewals, connections);
+      costs.push(((cpuMs() - before) / LEASES) * 1000);
+    }
+    console.log(
+      `${name}: ${median(costs).toFixed(0)} µs of CPU time per renewal, ${connections} connections`,
+    );
+  }
   for (let round = 0; round < WARM_UP_LOCKS; round += 1) await (await lock())();
   const takeovers: number[] = [];
   for (let release = await lock(); takeovers.length < TAKEOVERS; ) {
@@ -73,10 +85,7 @@ async function measure(name: string, { pids, grant, lock }: Subject): Promise<vo
     takeovers.push(performance.now() - releasedAt);
     await released;
   }
-  const median = takeovers.toSorted((a, b) => a - b)[TAKEOVERS >> 1];
-  console.log(
-    `${name}: ${renewalUs.toFixed(0)} µs of CPU time per renewal, median takeover ${median?.toFixed(1)} ms`,
-  );
+  console.log(`${name}: median takeover ${median(takeovers).toFixed(1)} ms`);
 }
 
 const cluster = new Cluster();

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { until } from '../cells.mjs';
 import {
   ask,
   compare,
@@ -29,6 +30,11 @@ export async function measureFirstReads({ dir, seconds, passes, scale }: SuiteOp
   const rows: Row[] = [];
   for (const connection of ['kept', 'new'] as const) {
     await node.restart();
+    // A node checks all its rows soon after each start. That is not a cost of the reads.
+    await until(() => node.metric('metad_comparison_timestamp_seconds'), {
+      everyMs: 500,
+      what: 'a consistency check',
+    });
     const question = { ...SELF_AS_JSON, connection };
     const part = (pass: number) => ({ hosts: { from: pass * size, count: size }, question, seconds: null });
     for (const server of servers) await ask(server, part(passes));
