@@ -20,7 +20,7 @@ export const IMAGES = '/var/lib/libvirt/images';
 /** The `setup` of `Machines.connect` for a hypervisor with libvirt. */
 export const HYPERVISOR_PACKAGES = `
   ${APT_INSTALL} libvirt-daemon-system libvirt-clients virtinst qemu-system-x86 qemu-utils ifupdown bridge-utils procps isc-dhcp-client
-  ${APT_INSTALL} --download-only nftables
+  ${APT_INSTALL} --download-only dnsmasq-base nftables
 `;
 
 /** The only changes to a page's VM, in XML, by virt-install or by OpenTofu: one emulated processor, and an image without a boot loader. */
