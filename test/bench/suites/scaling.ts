@@ -26,13 +26,13 @@ export async function measureScaling({ dir, scale, passes, only = '' }: SuiteOpt
     await startSite(join(dir, 'large'), FACTOR, scale),
   ];
   const [operations, onLarge] = [operationsOf(usual), operationsOf(large)];
-  const startUp = await measure(usual, ['metadctl --version'], passes);
   const rows: { readonly ratio: number; readonly cells: string[] }[] = [];
   for (const [i, operation] of operations.entries()) {
     const [name] = operation;
-    if (!name.includes(only)) continue;
+    if (!new RegExp(only).test(name)) continue;
+    // The machine's speed drifts, so the cost of a command's start is measured next to each command.
     const [fixed, floor] = name.startsWith('metadctl')
-      ? [startUp, COMMAND_FLOOR]
+      ? [await measure(usual, ['metadctl --version'], passes), COMMAND_FLOOR]
       : [{ ms: 0, mib: 0 }, FLOOR];
     try {
       const costs = [
