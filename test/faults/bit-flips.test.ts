@@ -43,6 +43,7 @@ const TREES = [
   ASIDE,
   ASIDE_INDEX,
   'sqlite_schema',
+  'rules_by_host',
   ...TABLES,
   ...INDEXED.map((table) => `sqlite_autoindex_${table}_1`),
 ];

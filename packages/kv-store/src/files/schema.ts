@@ -29,6 +29,10 @@ export interface Schema {
 /** The SQL of each table and index, by its name. */
 export type Definitions = ReadonlyMap<string, string>;
 
+export function tablesOf(definitions: Definitions): string[] {
+  return [...definitions].filter(([, sql]) => sql.startsWith('CREATE TABLE')).map(([name]) => name);
+}
+
 interface SchemaRow {
   readonly type: string;
   readonly name: string;

@@ -10,7 +10,7 @@ import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';
 import { copyDatabase, PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
-import { ownDefinitions } from '../files/schema.ts';
+import { ownDefinitions, tablesOf } from '../files/schema.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';
 import { checkSource, SOURCE_FORMAT } from './check-source.ts';
 import {
@@ -122,8 +122,9 @@ function copyState({ stateFile, to, salvages = false, onFault }: SnapshotPlan, r
     db.transaction(() => {
       checkSource(db, stateFile, { salvages });
       const keptOld = tablesInOldLayout(db, 'source');
-      for (const [name, sql] of ownDefinitions(db, STATE_FORMAT, 'source')) {
-        db.exec(keptOld.includes(name) ? `${sql}, WITHOUT ROWID` : sql);
+      const definitions = ownDefinitions(db, STATE_FORMAT, 'source');
+      for (const [name, sql] of definitions) db.exec(keptOld.includes(name) ? `${sql}, WITHOUT ROWID` : sql);
+      for (const name of tablesOf(definitions)) {
         if (salvages) namingFile(stateFile, () => salvageTable(db, name), SOURCE_FORMAT.advice);
         else
           copyTable(db, name, () => {

@@ -3,7 +3,7 @@ import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { type FileFormat, findPageDamage } from '../files/database.ts';
 import { setPragmas } from '../files/pragmas.ts';
-import { findSchemaDamage, ownDefinitions } from '../files/schema.ts';
+import { findSchemaDamage, ownDefinitions, tablesOf } from '../files/schema.ts';
 import { damagedError, namingFile } from '../files/store-error.ts';
 
 /** A state that is to be copied. */
@@ -42,7 +42,7 @@ export function checkSource(
  */
 function findTableDamage(db: Database.Database): string | null {
   const pagesOf = db.prepare<[string], number>("SELECT pageno FROM dbstat('source') WHERE name = ?").pluck();
-  for (const table of ['sqlite_schema', ...ownDefinitions(db, STATE_FORMAT, 'source').keys()]) {
+  for (const table of ['sqlite_schema', ...tablesOf(ownDefinitions(db, STATE_FORMAT, 'source'))]) {
     const pages = new Set(pagesOf.all(table));
     const findings = db.prepare<[], string>(`PRAGMA source.quick_check(${table})`).pluck().all().join('\n');
     for (const [, page] of findings.matchAll(/^.*?(?:Tree|page) (\d+)/gm))

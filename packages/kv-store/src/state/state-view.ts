@@ -1,6 +1,7 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { verifyRow } from '../apply/checksums/row-checksums.ts';
+import { prepareRulesLookup } from '../apply/checksums/rules-lookup.ts';
 import { type ErasableVersions, findErasable } from '../apply/erase.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
@@ -275,7 +276,7 @@ export class StateView {
    */
   text(kind: ChangeKind, name: string): string | null {
     if (kind === 'data' || kind === 'mapping') return this.value(kind, name) ?? null;
-    return (kind === 'rules' ? this.#open().rules.get(name) : this.registry().row(kind, name)?.value) ?? null;
+    return (kind === 'rules' ? this.#open().rules(name) : this.registry().row(kind, name)?.value) ?? null;
   }
 
   /** The number of values, including hidden ones. Reads every row. */
@@ -285,7 +286,7 @@ export class StateView {
 
   /** The rules of a client. An empty list is a rule set too; undefined means that the client has none. */
   rules(host: string): readonly AccessRule[] | undefined {
-    const text = this.#open().rules.get(host);
+    const text = this.#open().rules(host);
     return text === undefined ? undefined : decodeRules(text);
   }
 
@@ -372,7 +373,7 @@ function prepareStatements(db: Database.Database) {
          lower(hex(digest)) AS digest, feature_level AS featureLevel, history_start AS historyStart FROM state`,
     ),
     trees: { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') },
-    rules: db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
+    rules: prepareRulesLookup(db),
     allRules: db
       .prepare<[], [host: string, rules: string]>('SELECT host, rules FROM rules ORDER BY host')
       .raw(),

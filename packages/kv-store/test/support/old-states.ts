@@ -40,10 +40,15 @@ export function giveOldLayout(file: string): void {
     `SELECT name, sql FROM sqlite_schema WHERE type = 'table'
        AND (name IN ('data', 'kept', 'rules', 'settings') OR name GLOB 'kept_data_*')`,
   );
+  const indexes = db
+    .prepare<[], string>("SELECT sql FROM sqlite_schema WHERE sql LIKE 'CREATE INDEX%'")
+    .pluck()
+    .all();
   for (const [name, sql] of tables.raw().all()) {
     db.exec(`ALTER TABLE ${name} RENAME TO moved; ${sql}, WITHOUT ROWID;
       INSERT INTO ${name} SELECT * FROM moved; DROP TABLE moved`);
   }
+  for (const sql of indexes) db.exec(sql);
   db.close();
 }
 

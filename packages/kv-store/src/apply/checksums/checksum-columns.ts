@@ -56,6 +56,11 @@ export function hasChecksums(db: Database.Database, schema = 'main'): boolean {
 
 export const CHECKSUM_COLUMN = 'checksum INTEGER';
 
+/** A second index of the clients that have rules: see rules-lookup.ts. It exists if the state has checksums. */
+export const RULES_INDEX = 'rules_by_host';
+/** It is true for every row. SQLite uses the index only for queries that repeat the condition. */
+export const RULES_INDEX_CONDITION = "host <> ''";
+
 /**
  * `checksum_total` is the sum of all checksums. `checksum_next` is NULL once all rows have a checksum. Until then, it
  * is a JSON list of the table and the key after which the migration continues.
@@ -64,7 +69,8 @@ export function addChecksumColumns(db: Database.Database): void {
   const tables = checksummedTables(db).map(({ name }) => name);
   addNullColumn(db, tables, CHECKSUM_COLUMN);
   db.exec(`ALTER TABLE main.state ADD COLUMN checksum_total INTEGER NOT NULL DEFAULT 0;
-    ALTER TABLE main.state ADD COLUMN checksum_next TEXT`);
+    ALTER TABLE main.state ADD COLUMN checksum_next TEXT;
+    CREATE INDEX main.${RULES_INDEX} ON rules (host) WHERE ${RULES_INDEX_CONDITION}`);
 }
 
 export function nextToMigrate(db: Database.Database, schema = 'main'): string | null {

@@ -140,12 +140,24 @@ export function withPlainTable<T>(db: Database.Database, name: string, action: (
   if (table === undefined) return action();
   db.exec(`DROP VIEW temp.${name}`);
   for (const event of ['update', 'delete']) db.exec(`DROP TRIGGER temp.${name}_${event}`);
-  const result = action();
+  const result = withoutRulesView(db, action);
   createView(db, table);
   createTriggers(db, table);
   // Rows without a checksum may have moved into a table that the migration has already passed.
   db.prepare('UPDATE main.state SET checksum_next = ? WHERE checksum_next IS NOT NULL').run(FIRST_ROW);
   return result;
+}
+
+/** To vacuum, or to rename any table, SQLite looks up the table of `RULES_INDEX`. It fails if it finds the view instead. */
+export function withoutRulesView<T>(db: Database.Database, action: () => T): T {
+  const rules = permanentTables(db).find(({ name }) => name === 'rules');
+  if (rules === undefined || !hasChecksums(db)) return action();
+  db.exec('DROP VIEW temp.rules');
+  try {
+    return action();
+  } finally {
+    createView(db, rules);
+  }
 }
 
 /** Call it before rows are removed from a table that has no triggers. `rows` is the SQL that follows `FROM`. */

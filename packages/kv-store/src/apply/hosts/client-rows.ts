@@ -5,6 +5,7 @@ import { ROOT, rangeBelow } from '../../commands/path.ts';
 import { clientAt, coveringNetworkOf, type Grant, networkAt } from '../../commands/registry.ts';
 import type { Leaf } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { prepareRulesLookup } from '../checksums/rules-lookup.ts';
 import { decodeRules } from '../tables/rule-table.ts';
 
 /**
@@ -21,7 +22,7 @@ export class ClientRows {
   /** The stored mapping and rules of a client. Includes hidden values of the mapping (`/a` while `/a/b` exists). */
   grant(client: string): Grant {
     const { from, to } = rangeBelow(`/${client}`);
-    const rules = this.#statements.rules.get(client);
+    const rules = this.#statements.rules(client);
     return {
       mapping: this.#statements.leaves
         .all(from, to)
@@ -136,7 +137,7 @@ function prepareStatements(db: Database.Database) {
     leaf: db.prepare<[path: string], { readonly value: string; readonly version: Version }>(
       'SELECT value, version FROM mapping WHERE path = ? AND hidden = 0',
     ),
-    rules: db.prepare<[client: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
+    rules: prepareRulesLookup(db),
     has: db
       .prepare<[from: string, to: string, client: string], 0 | 1>(
         'SELECT EXISTS (SELECT 1 FROM mapping WHERE path >= ? AND path < ?) OR EXISTS (SELECT 1 FROM rules WHERE host = ?)',

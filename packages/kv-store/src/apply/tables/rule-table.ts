@@ -3,6 +3,7 @@ import type { ContentCommand } from '../../commands/command.ts';
 import type { AccessMode, AccessRule } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
+import { prepareRulesLookup, type RulesLookup } from '../checksums/rules-lookup.ts';
 import type { Recording } from '../history/prior-values.ts';
 
 export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 'deleteRules' }>;
@@ -12,13 +13,13 @@ export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 
  * run inside a transaction.
  */
 export class RuleTable {
-  readonly #get: Database.Statement<[host: string], string>;
+  readonly #rulesOf: RulesLookup;
   readonly #set: RowInserter<[host: string, rules: string, version: number]>;
   readonly #remove: Database.Statement<[host: string]>;
   readonly #touchAll: Database.Statement<[version: number]>;
 
   constructor(db: Database.Database) {
-    this.#get = db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck();
+    this.#rulesOf = prepareRulesLookup(db);
     this.#set = new RowInserter(db, 'rules', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.rules WHERE host = ?');
     this.#touchAll = db.prepare('UPDATE main.rules SET version = ?');
@@ -28,7 +29,7 @@ export class RuleTable {
   apply(commands: readonly RuleCommand[], { version, prior }: Recording): readonly string[] | null {
     const changed: string[] = [];
     for (const [host, rules] of lastOfEach(commands)) {
-      const before = this.#get.get(host);
+      const before = this.#rulesOf(host);
       const after = rules === null ? undefined : encodeRules(rules);
       if (before === after) continue;
       if (after === undefined) this.#remove.run(host);

@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
 import { ownDefinitions } from '../../files/schema.ts';
+import { RULES_INDEX } from '../checksums/checksum-columns.ts';
 import { STATE_FORMAT } from './state-schema.ts';
 
 /*
@@ -32,6 +33,8 @@ export function convertLayout(db: Database.Database): void {
     .prepare<[string], string>('SELECT group_concat(name) FROM pragma_table_info(?)')
     .pluck();
   for (const [name, sql] of ownDefinitions(db, STATE_FORMAT)) {
+    // The index was dropped with its table.
+    if (name === RULES_INDEX && old.includes('rules')) db.exec(sql);
     if (!old.includes(name)) continue;
     db.exec(`ALTER TABLE ${name} RENAME TO unconverted; ${sql}`);
     db.exec(`INSERT INTO ${name} SELECT ${columnsOf.get(name)} FROM unconverted; DROP TABLE unconverted`);
