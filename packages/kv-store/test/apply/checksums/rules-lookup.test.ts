@@ -56,7 +56,7 @@ test.for([PRIMARY_KEY, RULES_INDEX, 'rules'])('no flipped bit in %s hides or swa
   for (let at = 0; at < PAGE_BYTES; at = at + 1 === afterPointers ? firstCell : at + 1)
     for (let bit = 0; bit < (isLong ? 8 : 1); bit += 1) {
       const flipped = Buffer.from(bytes);
-      flipped[start + at] ^= 1 << bit;
+      flipped.writeUInt8(bytes.readUInt8(start + at) ^ (1 << bit), start + at);
       writeFileSync(file, flipped);
       const found = readRules(file);
       refusals += Number(found.includes('refused'));

@@ -56,7 +56,7 @@ export class LeaseWaits {
    * so that one commit covers both. If the release is refused, that request waits again.
    */
   expectRelease(name: string): void {
-    const oldest = this.#waits.values().find((wait) => wait.name === name);
+    const oldest = [...this.#waits].find((wait) => wait.name === name);
     oldest?.settle(null);
   }
 
