@@ -60,7 +60,7 @@ function withLayers(n: number): FleetHost {
 
 function withForbiddenValues(n: number): FleetHost {
   const host = hostOf(n);
-  const forbidden = [`${SHARED_PATH}/setting-7`, '/nodes/*/owner', `/nodes/${nameOf(n)}/key`];
+  const forbidden = [`${SHARED_PATH}/setting-7`, `/nodes/${nameOf(n)}/owner`, `/nodes/${nameOf(n)}/key`];
   return { ...host, rules: [...host.rules, ...forbidden.map((path) => ({ path, mode: 0 as const }))] };
 }
 
