@@ -283,6 +283,8 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
 
     test('is made again if somebody removes it', async () => {
       tofu.write(resource(type, updated[0]));
+      // This reverts the drift. A new resource must not get the data of the other tenant.
+      await tofu.apply();
       await write('DELETE', path);
       expect(await tofu.apply()).toContain('1 added');
       expect(await read(path)).toEqual(updated[1]);
