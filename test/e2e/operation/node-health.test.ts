@@ -74,6 +74,10 @@ describe('two nodes with credentials and no cluster token', () => {
       return ran.output.includes('credentials but no cluster token') && ran.output;
     }, 'the warning');
     expect(output).not.toContain('nothing can be written');
+
+    const endpoints = [follower, 3 - follower].map((id) => two.endpoints(id)[1]).join(',');
+    const status = await metadctlOk('status', '--wait', '--token_file', tokenFile, '--endpoints', endpoints);
+    expect(status.match(/ (leader|follower) .* \d+\.\d+\.\d+/g)).toHaveLength(2);
   });
 });
 

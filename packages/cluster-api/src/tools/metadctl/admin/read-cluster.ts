@@ -1,4 +1,9 @@
-import { type CallOptions, type ManagedCluster, MetadError } from '@metad/metad-api/client';
+import {
+  type CallOptions,
+  type ClusterStatus,
+  type ManagedCluster,
+  MetadError,
+} from '@metad/metad-api/client';
 import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
 import { findUpgradeFault } from '../../shared/health.ts';
 import { CommandError, conflict, unavailable } from '../framework/command-error.ts';
@@ -88,6 +93,8 @@ export interface EndpointsView extends ClusterView {
   readonly split: ClusterSplit | null;
   /** The ids of the endpoints that run without a cluster, and are no members. */
   readonly standbys: readonly number[];
+  /** The statuses that the endpoints gave directly. */
+  readonly probed: readonly ClusterStatus[];
 }
 
 /**
@@ -100,7 +107,12 @@ export async function compareEndpoints(view: ClusterView, session: ManageSession
     .filter(isEmpty)
     .flatMap(({ status }) => status?.id ?? [])
     .filter((id) => ![...view.members, ...view.invited].some((member) => member.id === id));
-  return { ...view, split: findSplit(endpoints), standbys };
+  return {
+    ...view,
+    split: findSplit(endpoints),
+    standbys,
+    probed: endpoints.flatMap(({ status }) => status ?? []),
+  };
 }
 
 /** Like `readCluster`, and also checks that all endpoints belong to one cluster. */

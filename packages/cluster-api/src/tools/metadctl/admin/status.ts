@@ -1,10 +1,18 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { hasCaughtUp, isStuck, listNodes } from '../../shared/cluster-view.ts';
+import {
+  hasCaughtUp,
+  isStatusHidden,
+  isStuck,
+  listNodes,
+  toleranceAmong,
+  viewOf,
+} from '../../shared/cluster-view.ts';
 import { findLeaderFault, findNonMemberFault } from '../../shared/health.ts';
 import { isCatchingUp } from '../../shared/invited-learner-checks.ts';
 import { checkMembers, type Fault, NOT_CAUGHT_UP } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
+import { findRestoreDuringUpgrade } from '../../shared/unconfirmed-restore.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, waitUntil } from '../framework/progress.ts';
@@ -40,7 +48,9 @@ export function statusCommand(): Command {
     .sessionAction(
       async (session, flags: { wait?: true; ignore_absent?: true; watch?: true; all?: true }) => {
         const read = async () =>
-          compareEndpoints(await readStartingCluster(session, { waitsForBootstrap: true }), session);
+          withHiddenStatuses(
+            await compareEndpoints(await readStartingCluster(session, { waitsForBootstrap: true }), session),
+          );
         const find = (view: EndpointsView) => findWaitReason(view, flags.ignore_absent ?? false);
         const awaited = flags.wait ? await waitUntil(read, explaining(withStandbys(find)), session) : null;
         for (const id of awaited?.standbys ?? []) {
@@ -54,12 +64,23 @@ export function statusCommand(): Command {
             isWorking: findProblem(view) === null,
           });
         if (flags.watch) return watchStatus(session, format);
-        const view = awaited ?? (await readEndpoints(session));
+        const view = awaited ?? withHiddenStatuses(await readEndpoints(session));
         session.print(format(view));
         const problem = findProblem(view);
         if (problem !== null) throw new CommandError(problem);
       },
     );
+}
+
+/** Without a cluster token, the members may refuse each other's requests for a status, but accept those of metadctl. */
+function withHiddenStatuses(view: EndpointsView): EndpointsView {
+  const { asked, members, invited, probed } = view;
+  const hidden = members.filter(isStatusHidden).map(({ id }) => id);
+  const found = probed.filter(({ id, cluster }) => cluster === asked.cluster && hidden.includes(id));
+  const others = [...members, ...invited].flatMap(({ id, status }) =>
+    id === asked.id ? [] : (status ?? []),
+  );
+  return found.length === 0 ? view : { ...view, ...viewOf(asked, [...others, ...found]) };
 }
 
 interface WaitReason {
@@ -82,6 +103,12 @@ function findWaitReason(view: EndpointsView, ignoresAbsent: boolean): WaitReason
       what: `waiting for ${listNodes(laggingMembers)}`,
       why: checkMembers(NOT_CAUGHT_UP, view, laggingMembers),
     };
+  // The leader's report on the voters can be a moment older than their own statuses.
+  const caughtUp = members.map((one) =>
+    one.obstacle === 'behind' || one.obstacle === 'unreachable' ? { ...one, obstacle: null } : one,
+  );
+  if (view.faultTolerance < toleranceAmong(caughtUp, view.asked.membership_config.membership.configs))
+    return { what: 'waiting until the leader counts all voters toward its quorum', why: null };
   const laggingLearners = view.invited.filter((learner) => isCatchingUp(learner, view));
   if (laggingLearners.length > 0)
     return { what: `waiting for ${listNodes(laggingLearners)} to catch up`, why: null };
@@ -148,7 +175,7 @@ async function watchStatus(session: ManageSession, format: (view: EndpointsView)
   const clear = process.stdout.isTTY && output === 'table' ? CLEAR_SCREEN : '';
   for (let last = ''; ; ) {
     try {
-      const view = await readEndpoints(session);
+      const view = withHiddenStatuses(await readEndpoints(session));
       const text = [format(view), findProblem(view) ?? []].flat().join('\n');
       if (text !== last) print(`${clear}${text}`);
       last = text;
@@ -175,7 +202,7 @@ function findProblem(view: EndpointsView): string | null {
   if (asked.state === 'Shutdown')
     return `node ${asked.id} is in quarantine, so it does not take part in the cluster; run metadctl check health`;
   const hasLeader = leader !== null || asked.current_leader !== null;
-  if (hasLeader && hasQuorum) return null;
+  if (hasLeader && hasQuorum) return findRestoreDuringUpgrade(view);
   return (
     `the cluster has no ${hasLeader ? 'quorum' : 'leader'}; start a majority of the voters, and if their addresses have ` +
     'changed, run metadctl member move. If the voters are already running, run metadctl check health for details'

@@ -2,6 +2,7 @@ import { isTooOld, OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import type { ClusterView } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
+import { findRestoreDuringUpgrade } from '../../shared/unconfirmed-restore.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { readPackage } from '../setup/machine.ts';
@@ -66,7 +67,10 @@ export async function upgrade(
     await machine.run(START);
     const obstacle = `node ${node.id} is not yet healthy on release ${release}`;
     if (node.isLearner) await waitForPort(holder, 'data', cluster);
-    else await cluster.waitFor((view) => (runs(view, node.id) && isHealthy(view, node.id) ? null : obstacle));
+    else
+      await cluster.waitFor((view) =>
+        runs(view, node.id) && isHealthy(view, node.id) ? findRestoreDuringUpgrade(view) : obstacle,
+      );
     cluster.print(`${holder.address} runs ${release}`);
   }
   await tellWhatIsOlder(release, cluster);
