@@ -71,6 +71,7 @@ test('status --wait waits for a member, and advises no repair during a restart',
   await cluster.start(3);
   const [{ code }, output] = [await waiting.exited, waiting.log];
   expect(output).not.toContain('repair');
+  expect(output).toContain('the cluster can lose 1 more voter');
   expect([code, output.match(/^\d .* (leader|follower) /gm)?.length]).toEqual([0, 3]);
 });
 
