@@ -1,6 +1,9 @@
 import type Database from 'better-sqlite3';
 import { decodeNames } from '../apply/history/history-changes.ts';
+import { SKIPPED_SETTING } from '../apply/history/skipped-versions.ts';
+import { LEASE_SETTINGS } from '../apply/leases/lease-rows.ts';
 import { INVITATION_USES_SETTING, REJOIN_SETTING } from '../apply/settings/rejoin-records.ts';
+import { DELETIONS_SINCE_SETTING } from '../apply/tables/deletions.ts';
 import type { Position } from '../apply/tables/position.ts';
 import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
@@ -38,7 +41,11 @@ const UNVERSIONED_SETTINGS = [
   REJOIN_SETTING,
   INVITATION_USES_SETTING,
   GATEWAY_FLAG_SETTING,
+  DELETIONS_SINCE_SETTING,
 ];
+
+/** The prefixes of the settings that an entry can change without leaving any other trace in the position. */
+const UNTRACED_SETTINGS = [SKIPPED_SETTING, LEASE_SETTINGS];
 
 /** Uses the newer of two states to determine what the log entries between the states have changed. */
 export class WritesBetween {
@@ -74,6 +81,9 @@ export class WritesBetween {
 
   /** Returns null for a difference that is only a side effect of the writes, such as a new row of the history. */
   causeOf(row: DifferingRow): Cause | null {
+    const isUntraced =
+      row.table === 'settings' && UNTRACED_SETTINGS.some((prefix) => row.name.startsWith(prefix));
+    if (isUntraced && this.older.position.applied.index < this.newer.position.applied.index) return 'unknown';
     if (!this.#mayChangeRows) return 'none';
     switch (row.table) {
       case 'data':

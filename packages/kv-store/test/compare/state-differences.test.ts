@@ -4,6 +4,7 @@ import Database from 'better-sqlite3';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../test/runner/effort.ts';
 import type { Command } from '../../src/commands/command.ts';
+import { MAX_FEATURE_LEVEL } from '../../src/commands/feature-level.ts';
 import { findDifferences } from '../../src/compare/state-differences.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { applyCommands, put, temporaryDirectory } from '../support/fixtures.ts';
@@ -13,7 +14,11 @@ const SEEDS = Array.from({ length: isLong ? 20 : 2 }, (_, i) => i + 1);
 
 test.for(SEEDS)('no difference between two points of log %i counts as damage', (seed) => {
   const [directory, below] = [temporaryDirectory(), seeded(seed)];
-  const entries = applyRandomLog(join(directory, 'all.db'), { seed, level: 6, length: 200 });
+  const entries = applyRandomLog(join(directory, 'all.db'), {
+    seed,
+    level: seed % 2 === 0 ? 6 : MAX_FEATURE_LEVEL,
+    length: 200,
+  });
   const files: string[] = [];
   const causes = new Set<string>();
   for (let at = 0; at < entries.length; ) {
@@ -68,6 +73,19 @@ test('a note on a gateway is no damage, although it makes no version', () => {
   const note: Command = { type: 'setSettings', settings: [['gateway/note/heard/hv1', 'true']] };
   expect(listed(stateAfter([level]), stateAfter([level, note]))).toEqual([
     'settings,gateway/note/heard/hv1,second,unknown',
+  ]);
+});
+
+test.for<Command>([
+  { type: 'advanceLeases', elapsedMs: 100 },
+  { type: 'skipVersions', time: 2e12 },
+])('$type is no damage, although it makes no version', (command) => {
+  const before: Command[] = [
+    { type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL },
+    { type: 'acquireLease', name: '/lock', ttlMs: 5000, holder: 'a' },
+  ];
+  expect(listed(stateAfter(before), stateAfter([...before, command]))).toEqual([
+    expect.stringMatching(/^settings,.*,unknown$/),
   ]);
 });
 

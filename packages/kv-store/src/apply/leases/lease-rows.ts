@@ -3,22 +3,22 @@ import { LEASE_CLOCK_LAG_MS, type LeaseId, MAX_LEASE_MS } from '../../commands/l
 import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Setting } from '../../commands/state-content.ts';
 
-const PREFIX = 'lease/';
+export const LEASE_SETTINGS = 'lease/';
 
 /** The names of the settings that store the leases. Names and paths begin with a slash, and numbers sort as text. */
 export const LEASE_KEYS = {
   /** The lease clock, in milliseconds. */
-  clock: `${PREFIX}clock`,
+  clock: `${LEASE_SETTINGS}clock`,
   /** A `StoredLease` as JSON. */
-  lease: (name: string) => `${PREFIX}held${name}`,
+  lease: (name: string) => `${LEASE_SETTINGS}held${name}`,
   /** The index of the leases by their end. Its value is the name. */
-  end: (endsAt: number, name: string) => `${PREFIX}end/${sortable(endsAt)}${name}`,
+  end: (endsAt: number, name: string) => `${LEASE_SETTINGS}end/${sortable(endsAt)}${name}`,
   /** The token of the lease to which a value belongs. */
-  owner: (path: string) => `${PREFIX}owner${path}`,
+  owner: (path: string) => `${LEASE_SETTINGS}owner${path}`,
   /** The index of the values by their lease. Its value is the path. */
-  value: (token: number, path: string) => `${PREFIX}value/${token}${path}`,
+  value: (token: number, path: string) => `${LEASE_SETTINGS}value/${token}${path}`,
   /** Marks a value of a lease that a version has replaced or removed. Its value is the path. */
-  replaced: (version: number, path: string) => `${PREFIX}replaced/${sortable(version)}${path}`,
+  replaced: (version: number, path: string) => `${LEASE_SETTINGS}replaced/${sortable(version)}${path}`,
 } as const;
 
 function sortable(number: number): string {
@@ -122,7 +122,7 @@ export class LeaseRows {
  * backup may have been replaced since, so it must not pass a fence again. The first leader deletes the values.
  */
 export function restoredLeaseSettings(before: readonly Setting[]): Setting[] {
-  const settings = new Map(before.filter(([name]) => name.startsWith(PREFIX)));
+  const settings = new Map(before.filter(([name]) => name.startsWith(LEASE_SETTINGS)));
   const clock = Number(settings.get(LEASE_KEYS.clock) ?? 0) + MAX_LEASE_MS + LEASE_CLOCK_LAG_MS;
   return settings.size === 0 ? [] : [...settings.set(LEASE_KEYS.clock, String(clock))];
 }

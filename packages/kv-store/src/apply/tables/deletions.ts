@@ -6,7 +6,7 @@ import type { Version } from '../../commands/version.ts';
 import { SettingsTable } from '../settings/settings-table.ts';
 
 /** The version at which the cluster began to record deletions. A restore removes it, and raises `versionFloor` instead. */
-const DELETIONS_SINCE_SETTING = 'deleted/since';
+export const DELETIONS_SINCE_SETTING = 'deleted/since';
 
 /** Notes that the deletions up to this version have no record. */
 export function beginDeletions(settings: SettingsTable, version: Version): void {
