@@ -52,15 +52,15 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     await cluster.start(1);
     expect({ history: await readAnswer(node, HISTORY) }).toMatchObject({ history });
     expect(await acceptsCredential(node)).toBe(state.token !== null);
-    // From level 10 on, a cluster that starts again skips versions.
-    const skipped = versionOf(await manage(node, 'GET', '/v1/data')) - state.version;
-    expect(state.lease ? skipped >= MIN_SKIP : skipped === 0, `${skipped}`).toBe(true);
+    expect(versionOf(await manage(node, 'GET', '/v1/data'))).toBe(state.version);
     if (state.lease) {
       expect((await manage(node, 'GET', LEASED_VALUE)).status).toBe(200);
       expect((await manage(node, 'DELETE', state.lease)).status).toBe(200);
     }
     await expectContent(node);
-    expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);
+    // From level 10 on, a cluster that starts again skips versions.
+    const written = versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'));
+    expect(written).toBeGreaterThan(state.version + (state.lease ? MIN_SKIP : 0));
     await cluster.stop(1);
     await metadctlOk('verify', node.dataDir);
   });
