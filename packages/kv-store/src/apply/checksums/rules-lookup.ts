@@ -1,6 +1,7 @@
 import type Database from 'better-sqlite3';
 import { damagedError } from '../../files/store-error.ts';
 import { RULES_INDEX, RULES_INDEX_CONDITION } from './checksum-columns.ts';
+import { checksumWriterOf } from './checksum-writer.ts';
 
 /** Returns the column `rules` of a client, or undefined if the client has no rules. */
 export type RulesLookup = (client: string) => string | undefined;
@@ -16,8 +17,9 @@ export function prepareRulesLookup(db: Database.Database): RulesLookup {
   return (client) => {
     const rules = find.get(client);
     if (rules !== undefined) return rules;
-    // A writer can roll back the transaction that created the index.
-    if (!(findAgain && db.readonly) && !findIndex.get()) return undefined;
+    // Only a reader may remember that the index exists, because a writer can roll back its creation.
+    const hasIndex = db.readonly ? findAgain || findIndex.get() : checksumWriterOf(db);
+    if (!hasIndex) return undefined;
     findAgain ??= db
       .prepare(
         `SELECT 1 FROM main.rules INDEXED BY ${RULES_INDEX} WHERE host = ? AND ${RULES_INDEX_CONDITION}`,
