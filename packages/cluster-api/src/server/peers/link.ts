@@ -10,6 +10,7 @@ import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLimits } from './limits.ts';
 import { cancelIfAbandoned, OpenCalls } from './open-calls.ts';
 import { batchesOf } from './pacing.ts';
+import { checkSourceAddress } from './source-address.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
@@ -199,6 +200,11 @@ export class PeerLink {
       return;
     }
     this.ping();
+    // Waiting for the peer's silence would take so long that the nodes become stale, and refuse guests.
+    if (this.direction === 'dialled' && this.#socket instanceof Socket)
+      checkSourceAddress(this.#socket, () =>
+        this.destroy('its source address was removed from this machine'),
+      );
   }
 
   /** Ends open calls as `unknown`. They may still take effect. */

@@ -1,4 +1,6 @@
 import dns from 'node:dns';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
@@ -15,7 +17,7 @@ const QUERY_OUTCOME = unresponsive('it is not serving');
 const ignore = (): void => undefined;
 
 /** Both ends of one link. Each answers a question when `gate` resolves. */
-function linkedEnds(gate: () => Promise<void>) {
+function linkedEnds(gate: () => Promise<void>, sockets = duplexPair()) {
   const handlers: LinkHandlers = {
     receive: () => null,
     call: async () => DONE,
@@ -27,7 +29,6 @@ function linkedEnds(gate: () => Promise<void>) {
     disk: ignore,
   };
   const levels = { known: MAX_FEATURE_LEVEL, allowed: MAX_FEATURE_LEVEL };
-  const sockets = duplexPair();
   const open = (at: 0 | 1) => {
     const link = new PeerLink({
       socket: sockets[at],
@@ -88,3 +89,18 @@ test.for([null, 'a'.repeat(32)])(
     });
   },
 );
+
+test('a link is closed as soon as this machine no longer has its source address', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [[accepted]] = await Promise.all([once(server, 'connection'), once(socket, 'connect')]);
+  const { dialled } = linkedEnds(() => Promise.resolve(), [socket, accepted]);
+  dialled.tick();
+  expect(await dialled.askStatus(LONG_MS)).toBe('well');
+
+  Object.defineProperty(socket, 'localAddress', { value: '203.0.113.77' });
+  dialled.tick();
+  await until(() => expect(socket.destroyed).toBe(true));
+});
