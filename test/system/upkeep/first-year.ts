@@ -83,7 +83,7 @@ export function tellFirstYear(learnerIn: 'assignment' | 'file'): void {
       await on(address, `ip address delete ${old}/24 dev eth0; systemctl start metad-backup`);
     // The gateway must have followed the voters, and not only have its learner.
     await on(LEARNER, 'systemctl stop metad');
-    await expectServed();
+    await expectServed('--ignore-absent');
     await on(LEARNER, 'systemctl start metad');
     await expectServed();
   });

@@ -72,10 +72,11 @@ export function useServers(addresses: readonly string[]) {
   const untilSeen = () => expect.poll(() => seen().at(-1), { timeout: 60_000 }).toBe(value);
   const failures = () => seen().filter((line) => !line.startsWith('value-'));
 
-  /** The guest gets a new write, and has had no error so far. */
-  async function expectServed(): Promise<void> {
+  /** The guest gets a new write, and has had no error so far. `statusFlags` are added to `status --wait`. */
+  async function expectServed(statusFlags = ''): Promise<void> {
     value = `value-${++writes}`;
-    await operate(`metadctl put /nodes/web-3/secret ${value}; metadctl status --wait; metadctl check health`);
+    await operate(`metadctl put /nodes/web-3/secret ${value}
+      metadctl status --wait ${statusFlags}; metadctl check health`);
     await untilSeen();
     expect(failures()).toEqual([]);
   }
