@@ -17,7 +17,7 @@ const [, OLDEST = ''] = /^go (\S+)/m.exec(readFileSync(join(MODULE, 'go.mod'), '
 
 export interface Toolchain {
   readonly root: string;
-  /** Such as `1.26.8`. */
+  /** Such as `1.27.5`. */
   readonly version: string;
 }
 

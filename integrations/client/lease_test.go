@@ -37,7 +37,7 @@ func refuseAsLost(w http.ResponseWriter, _ *http.Request) {
 }
 
 func acquireAt(t *testing.T, ttl time.Duration, nodes ...string) (*Manage, *Lease) {
-	manage, err := NewManage(ManageOptions{Options: Options{Nodes: nodes}})
+	manage, err := NewManage(ManageOptions{Nodes: nodes})
 	if err != nil {
 		t.Fatal(err)
 	}

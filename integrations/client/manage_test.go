@@ -66,8 +66,8 @@ func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
 }
 
 func manageOf(t *testing.T, timeout time.Duration, servers ...*httptest.Server) *Manage {
-	options := ManageOptions{Timeout: timeout}
-	options.Backoff = Backoff{First: time.Millisecond, Max: 10 * time.Millisecond}
+	options := ManageOptions{Timeout: timeout,
+		Backoff: Backoff{First: time.Millisecond, Max: 10 * time.Millisecond}}
 	for _, server := range servers {
 		options.Nodes = append(options.Nodes, server.URL)
 	}
@@ -209,7 +209,7 @@ func TestARefusalOfABatchCanLeaveOutItsPosition(t *testing.T) {
 func TestANodeThatIsTooOldGetsNoWrite(t *testing.T) {
 	for _, release := range []string{"", "0.9.0"} {
 		node := fakenode.Start(t, answering(200, fmt.Sprintf(`{"Ok": {"cluster": "one", "release": %q}}`, release)))
-		m, err := NewManage(ManageOptions{Options: Options{Nodes: []string{node.URL}}})
+		m, err := NewManage(ManageOptions{Nodes: []string{node.URL}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -114,7 +114,7 @@ func TestLeavesAnAddressThatHangs(t *testing.T) {
 	port, _ := serveAt(t, (*httptest.Server).Start, hung, good)
 	name := &fakeName{}
 	name.count.Store(2)
-	manage, _ := NewManage(ManageOptions{Options: Options{Nodes: []string{fmt.Sprintf("http://nodes.test:%d", port)}, AttemptTimeout: time.Second}})
+	manage, _ := NewManage(ManageOptions{Nodes: []string{fmt.Sprintf("http://nodes.test:%d", port)}, AttemptTimeout: time.Second})
 	c := manage.client
 	t.Cleanup(c.Close)
 	useName(c, name)

@@ -11,7 +11,7 @@ import (
 
 func TestOnlyTheNICsOfOneVMBelongTogether(t *testing.T) {
 	nic := func(key, mac, tags string, state discovery.State) discovery.NIC {
-		return discovery.NIC{VM: "twin", SMBIOS: discovery.SMBIOS{UUID: "same"}, VMKey: key, MAC: mac, Network: "lan", Tags: tags, State: state}
+		return discovery.NIC{VM: "twin", UUID: "same", VMKey: key, MAC: mac, Network: "lan", Tags: tags, State: state}
 	}
 	facts := factsOf([]discovery.NIC{
 		nic("proxmox/100", "a", "web;db", discovery.Served), nic("proxmox/101", "b", "", discovery.Served),
@@ -33,7 +33,7 @@ func TestTheFactsNameTheSegmentOfAnAssignedNIC(t *testing.T) {
 func TestStatusSaysWhyAVMIsNotEnrolled(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
-	port := Port{NIC: discovery.NIC{State: discovery.Served, Reason: "not enrolled: it is full"}, LastAnswer: &Answer{Time: now, Status: 404}}
+	port := Port{State: discovery.Served, Reason: "not enrolled: it is full", LastAnswer: &Answer{Time: now, Status: 404}}
 	Status{Ports: []Port{port}}.Print(&out, now)
 	if !strings.Contains(out.String(), "404, 0s ago: not enrolled: it is full\n") {
 		t.Fatalf("got %q", out.String())

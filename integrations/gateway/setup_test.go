@@ -71,7 +71,7 @@ func TestANewFileKeepsTheMetricsAndNamesWhatItLacks(t *testing.T) {
 
 func TestTheNameOfAVMCannotControlTheTerminal(t *testing.T) {
 	var out strings.Builder
-	Status{Ports: []Port{{NIC: discovery.NIC{VM: "a\x1b[2J\n\tb", State: discovery.Served}}}}.Print(&out, time.Now())
+	Status{Ports: []Port{{VM: "a\x1b[2J\n\tb", State: discovery.Served}}}.Print(&out, time.Now())
 	if !strings.Contains(out.String(), `"a\x1b[2J\n\tb"`) {
 		t.Fatalf("got %q", out.String())
 	}

@@ -1,7 +1,7 @@
 // The tools of a developer. This module keeps their dependencies out of the agent and the provider.
 module metad/integrations/tools
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/hashicorp/terraform-plugin-docs/cmd/tfplugindocs
 

@@ -71,7 +71,7 @@ func (m *machine) expect(want string) {
 }
 
 func on(network, bridge string, vlan int, handover uint64) relay.AssignedNetwork {
-	return relay.AssignedNetwork{Network: config.Network{Name: network, Bridge: bridge, VLAN: vlan}, Handover: handover}
+	return relay.AssignedNetwork{Name: network, Bridge: bridge, VLAN: vlan, Handover: handover}
 }
 
 func TestTheFileWinsInEachSpelling(t *testing.T) {

@@ -91,7 +91,7 @@ func (n *namespace) create() (err error) {
 	}
 	// The first default route points to the loopback device. Otherwise a TCP reset that belongs to no socket would leave by
 	// the default route of some wire, and reach the wrong guest.
-	loopback := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
+	loopback := &netlink.Device{Index: 1}
 	return errors.Join(n.links.LinkSetUp(loopback),
 		n.links.RouteAdd(&netlink.Route{LinkIndex: loopback.Index, Dst: everyIPv4, Scope: netlink.SCOPE_LINK}))
 }

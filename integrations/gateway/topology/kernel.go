@@ -110,7 +110,7 @@ func (l Link) SetGuarded(isGuarded bool) error {
 
 // SetGroup moves a device into a device group.
 func SetGroup(index, group int) error {
-	return netlink.LinkSetGroup(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: index}}, group)
+	return netlink.LinkSetGroup(&netlink.Device{Index: index}, group)
 }
 
 func valuesOf(attributes []byte, kind uint16) (values [][]byte) {
