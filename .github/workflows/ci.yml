@@ -28,7 +28,7 @@ env:
 jobs:
   parts:
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
+    container: node:26-bookworm
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
@@ -49,7 +49,7 @@ jobs:
     # A part takes at most 20 minutes. The rest is for installing. `helm` takes 35, and so can the boots of `reboots`.
     timeout-minutes: ${{ (matrix.part == 'helm' || startsWith(matrix.part, 'reboots')) && 60 || 35 }}
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests mount small disks, trace system calls, and keep their data in /dev/shm.
       options: --init --privileged --shm-size 8g
     steps:

@@ -18,7 +18,7 @@ jobs:
 
   packages:
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
+    container: node:26-bookworm
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v6
@@ -30,7 +30,7 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "$(node -p 'require("./packages/cluster-api/package.json").version')"
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false
       - run: apt-get update

@@ -15,7 +15,7 @@ permissions:
 jobs:
   npm:
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
+    container: node:26-bookworm
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v6
@@ -33,7 +33,7 @@ jobs:
       # The scan includes Go's standard library, so it uses the same Go as the release.
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

@@ -19,7 +19,7 @@ const manage = new MetadManageClient({ endpoints: MANAGE.split(',') });
 await manage.hosts.put(name, { addresses: [localAddress], mapping: { app: '/apps/shop' } });
 manage.close();
 
-for (let [version, release, failures] = ['0', '', 0]; ; ) {
+for (let [version, release, failures] = ['0', '', 0]; ;) {
   try {
     const query = `wait=true&timeout=10&prev_version=${version}&applied=${version}`;
     const url = `http://127.0.0.1:${ports[failures % ports.length]}/self/app/release?${query}`;

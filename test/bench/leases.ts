@@ -76,7 +76,7 @@ async function measure(name: string, { pids, grant, lock }: Subject): Promise<vo
   }
   for (let round = 0; round < WARM_UP_LOCKS; round += 1) await (await lock())();
   const takeovers: number[] = [];
-  for (let release = await lock(); takeovers.length < TAKEOVERS; ) {
+  for (let release = await lock(); takeovers.length < TAKEOVERS;) {
     const waiting = lock();
     await sleep(HOLD_MS);
     const releasedAt = performance.now();

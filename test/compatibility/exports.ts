@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { API, type Checker, type Symbol as Export, SymbolFlags, TypeFlags } from 'typescript/unstable/sync';
+import { API, type Checker, type Symbol as Export, SymbolFlags, TypeFlags } from 'typescript/sync';
 import type { DocumentedNames } from './names.ts';
 
 interface Manifest {
@@ -14,7 +14,7 @@ export function readExports(checkout: string, node: string): DocumentedNames['ex
   const entries = publicEntries(checkout);
   const api = new API({ cwd: checkout });
   try {
-    const snapshot = api.updateSnapshot({ openFiles: entries.map(({ file }) => file) });
+    const snapshot = api.createSnapshot({ openFiles: entries.map(({ file }) => file) });
     const values = importNames(
       entries.map(({ entry }) => entry),
       { checkout, node },

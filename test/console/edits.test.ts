@@ -1,6 +1,6 @@
 import type { AccessRule } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   changedKeys,
@@ -151,11 +151,11 @@ describe('merged text', () => {
   });
 });
 
-test('an edit of a text area keeps the carriage returns around it and in it', () => {
+test('an edit of a text area keeps the carriage returns around it and in it', async () => {
   const text = fc
     .array(fc.constantFrom('a', 'b', '\n', '\r\n'), { maxLength: 5 })
     .map((parts) => parts.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, text, (head, replaced, pasted, tail) => {
       const edit = {
         shown: normalized(head + pasted + tail),
@@ -182,7 +182,7 @@ test('only the changed lines of a mapping become keys', () => {
   expect(changedKeys(mapping, 'role=/web\nrole=/db').fault).toMatch(/^role appears on two lines/);
 });
 
-test('a host like another may read its own data as that one may, and nothing else that is forbidden to that one', () => {
+test('a host like another may read its own data as that one may, and nothing else that is forbidden to that one', async () => {
   const paths = [
     '/',
     '/nodes',
@@ -215,15 +215,15 @@ test('a host like another may read its own data as that one may, and nothing els
         expect(next.allows(`/nodes/new/${leaf}`), leaf).toBe(isAllowed);
     }
   });
-  fc.assert(holds, { numRuns: 500 });
+  await fc.assert(holds, { numRuns: 500 });
 });
 
-test('no cell of an export begins a formula, whichever sign a spreadsheet splits at', () => {
+test('no cell of an export begins a formula, whichever sign a spreadsheet splits at', async () => {
   const cell = fc.string({ unit: fc.constantFrom(...'=+-@＝ \t\r\n;"a'), maxLength: 8 });
   const holds = fc.property(fc.array(cell, { minLength: 1 }), (cells) => {
     expect(csvLine(cells)).not.toMatch(/(?:^|[;\t\r\n,])["\s]*[=+\-@＝]/);
   });
-  fc.assert(holds, { numRuns: 500 });
+  await fc.assert(holds, { numRuns: 500 });
 });
 
 test('a chart has no line across a time without samples', () => {

@@ -144,7 +144,7 @@ describe('a voter and a learner', () => {
 
   test('a full state fails', async () => {
     const put = (at: number) => cluster.manage(1, 'PUT', `/v1/data/bulk/${at}`, 'x'.repeat(128 * 1024));
-    for (let at = 0; (await put(at)).status === 200; ) at += 1;
+    for (let at = 0; (await put(at)).status === 200;) at += 1;
     await expectFailures(cluster, 2).toEqual({
       writes: expect.stringMatching(/state is full.*node 1.* => delete data/),
     });

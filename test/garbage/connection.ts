@@ -105,7 +105,7 @@ class Connection {
   #listen(text: string): void {
     this.#limit.refresh();
     this.#text += text;
-    for (let request = this.#requests[this.#answered]; request !== undefined; ) {
+    for (let request = this.#requests[this.#answered]; request !== undefined;) {
       const answer = takeAnswer(this.#text, request.isHead);
       if (answer === null) return;
       this.#text = answer.rest;

@@ -1,4 +1,4 @@
-import { createPublicKey, type JsonWebKey, verify } from 'node:crypto';
+import { createPublicKey, verify, type webcrypto } from 'node:crypto';
 import type { Cluster } from './cluster.ts';
 import { json, type Reply, send } from './http.ts';
 import { waitUntil } from './wait-until.ts';
@@ -13,7 +13,7 @@ export function verified(token: string, { keys }: JwkSet): Record<string, unknow
   const { kid, alg } = decoded(head);
   const jwk = keys.find((key) => key.kid === kid && key.alg === alg);
   if (jwk === undefined) return null;
-  const key = createPublicKey({ key: jwk as JsonWebKey, format: 'jwk' });
+  const key = createPublicKey({ key: jwk as webcrypto.JsonWebKey, format: 'jwk' });
   const signed = Buffer.from(`${head}.${payload}`);
   const isValid = verify(
     'sha256',

@@ -61,7 +61,7 @@ export class Wiretap {
       [client, server],
       [server, client],
     ] as const) {
-      from.on('data', (chunk) => {
+      from.on('data', (chunk: Buffer) => {
         this.#heard.push(chunk);
         if (from === client) sent.push(chunk);
         if (to.writable) to.write(chunk);

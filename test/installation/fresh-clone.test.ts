@@ -12,64 +12,54 @@ import { isLong } from '../runner/effort.ts';
 import { ROOT } from '../runner/parts.ts';
 import { LONG_ONLY, skipFor } from '../runner/skips.ts';
 
-const CURRENT_PNPM = '12.31.0';
 /** The version with which `npm start` and `npm test` install. */
-const [, NPM_SCRIPTS_PNPM = ''] = /pnpm@(\S+)/.exec(read('release/install-dependencies')) ?? [];
+const [, PNPM = ''] = /pnpm@(\S+)/.exec(read('release/install-dependencies')) ?? [];
 const NEEDS_GIT = skipFor(existsSync(join(ROOT, '.git')) ? null : 'not a Git checkout');
 const START_LIMIT_MS = 150_000;
 
-test('the platforms in the lockfile are lists, as the current pnpm requires', () => {
-  expect(read('pnpm-lock.yaml').match(/^ +(cpu|os|libc): [^[].*/gm), 'add brackets by hand').toBeNull();
-});
+describe('pnpm in a fresh clone', { ...NEEDS_GIT, timeout: isLong ? 1_200_000 : 400_000 }, () => {
+  const pnpm = `npx --yes pnpm@${PNPM}`;
+  let folder: string;
 
-describe.for([
-  [CURRENT_PNPM, NEEDS_GIT],
-  [NPM_SCRIPTS_PNPM, { ...NEEDS_GIT, ...LONG_ONLY }],
-] as const)('pnpm %s', ([version, options]) => {
-  describe('in a fresh clone', { ...options, timeout: isLong ? 1_200_000 : 400_000 }, () => {
-    const pnpm = `npx --yes pnpm@${version}`;
-    let folder: string;
+  beforeAll(() => {
+    folder = projectFolder();
+    return cloneInto(folder);
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
 
-    beforeAll(() => {
-      folder = projectFolder();
-      return cloneInto(folder);
+  test('installs, and changes no file', async () => {
+    await runIn(folder, `${pnpm} install`);
+    expect(await runIn(folder, 'git diff; git ls-files --others --exclude-standard')).toBe('');
+    expect(await runIn(folder, 'npm run --silent install-all'), 'npm must not install again').toBe('');
+  });
+
+  test('starts a node, which stops cleanly at one Ctrl-C', async () => {
+    const ports = await reservePorts(3);
+    const flags = ['metadata', 'manage', 'cluster'].map((api, i) => `--${api}_port ${ports[i]}`).join(' ');
+    const options = { cwd: folder, env: userEnvironment(), detached: true };
+    const child = spawn('bash', ['-c', `exec ${pnpm} start --nodes 1 ${flags} 2>&1`], options);
+    let [output, isRunning] = ['', true];
+    child.stdout.on('data', (text) => (output += text));
+    const closed = once(child, 'close').then(() => (isRunning = false));
+    // A terminal signals the whole process group.
+    const pressCtrlC = async (): Promise<void> => {
+      if (isRunning && child.pid !== undefined) process.kill(-child.pid, 'SIGINT');
+      await closed;
+    };
+    onTestFinished(() => pressCtrlC().finally(() => releasePorts(ports)));
+
+    await waitUntil(() => !isRunning || output.includes('Ctrl-C stops'), 'the overview', START_LIMIT_MS);
+    expect(isRunning, output).toBe(true);
+    expect(await send({ port: ports[0] ?? 0, path: '/self/cluster/release' })).toMatchObject({
+      text: '2.4.1',
     });
-    afterAll(() => rmSync(folder, { recursive: true }));
+    await pressCtrlC();
+    expect(readFileSync(join(folder, '.metad/node-1.log'), 'utf8')).toContain('"msg":"stopped"');
+  });
 
-    test('installs, and changes no file', async () => {
-      await runIn(folder, `${pnpm} install`);
-      expect(await runIn(folder, 'git diff; git ls-files --others --exclude-standard')).toBe('');
-      expect(await runIn(folder, 'npm run --silent install-all'), 'npm must not install again').toBe('');
-    });
-
-    test('starts a node, which stops cleanly at one Ctrl-C', async () => {
-      const ports = await reservePorts(3);
-      const flags = ['metadata', 'manage', 'cluster'].map((api, i) => `--${api}_port ${ports[i]}`).join(' ');
-      const options = { cwd: folder, env: userEnvironment(), detached: true };
-      const child = spawn('bash', ['-c', `exec ${pnpm} start --nodes 1 ${flags} 2>&1`], options);
-      let [output, isRunning] = ['', true];
-      child.stdout.on('data', (text) => (output += text));
-      const closed = once(child, 'close').then(() => (isRunning = false));
-      // A terminal signals the whole process group.
-      const pressCtrlC = async (): Promise<void> => {
-        if (isRunning && child.pid !== undefined) process.kill(-child.pid, 'SIGINT');
-        await closed;
-      };
-      onTestFinished(() => pressCtrlC().finally(() => releasePorts(ports)));
-
-      await waitUntil(() => !isRunning || output.includes('Ctrl-C stops'), 'the overview', START_LIMIT_MS);
-      expect(isRunning, output).toBe(true);
-      expect(await send({ port: ports[0] ?? 0, path: '/self/cluster/release' })).toMatchObject({
-        text: '2.4.1',
-      });
-      await pressCtrlC();
-      expect(readFileSync(join(folder, '.metad/node-1.log'), 'utf8')).toContain('"msg":"stopped"');
-    });
-
-    test('runs tests', LONG_ONLY, async () => {
-      await runIn(folder, `${pnpm} test packages/raft-core/test/quorum.test.ts`);
-      expect(await runIn(folder, 'git diff')).toBe('');
-    });
+  test('runs tests', LONG_ONLY, async () => {
+    await runIn(folder, `${pnpm} test packages/raft-core/test/quorum.test.ts`);
+    expect(await runIn(folder, 'git diff')).toBe('');
   });
 });
 
@@ -92,14 +82,13 @@ describe('npm start explains', NEEDS_GIT, () => {
   test('that Node.js is too old', async () => {
     for (const name of ['.pnpm', '.bin']) mkdirSync(join(folder, 'node_modules', name), { recursive: true });
     writeFileSync(join(folder, 'node_modules/.pnpm/lock.yaml'), read('pnpm-lock.yaml'));
-    const oldVersion =
-      'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.11.1"})';
+    const oldVersion = 'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"26.0.0"})';
     const oldNode = `#!/bin/sh\nexec '${process.execPath}' --import '${oldVersion}' "$@"\n`;
     writeFileSync(join(folder, 'node_modules/.bin/node'), oldNode, { mode: 0o755 });
     await expect(
       runIn(folder, 'sh release/install-dependencies', {
         PATH: `${folder}/node_modules/.bin:${process.env.PATH}`,
       }),
-    ).rejects.toThrow('metad needs Node.js 24.12 or later');
+    ).rejects.toThrow('metad needs Node.js 26.1 or later');
   });
 });

@@ -2,12 +2,9 @@ import { globSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import fc from 'fast-check';
-import { SEED } from '../runner/effort.ts';
-import { MAX_PROPERTY_CASES } from './scope.ts';
 
 /*
- * Loads test files as plain functions. They get this module when they import vitest or fast-check. The
+ * Loads test files as plain functions. They get this module when they import vitest. The
  * assertions are vitest's own. A file that imports more than this module exports fails to load.
  */
 
@@ -41,25 +38,18 @@ test.each = (rows: readonly unknown[]) => (name: string, body: (...row: unknown[
   for (const row of rows) test(name, () => (spreads ? body(...(row as unknown[])) : body(row)));
 };
 
-export default {
-  ...fc,
-  assert: <T>(property: fc.IRawProperty<T>, parameters: fc.Parameters<T> = {}) =>
-    fc.assert(property, {
-      seed: SEED,
-      ...parameters,
-      numRuns: Math.min(parameters.numRuns ?? MAX_PROPERTY_CASES, MAX_PROPERTY_CASES),
-      endOnFailure: true,
-    }),
-};
-
 /** Call it once in a process. */
 export async function loadTests(folder: string, exclude: readonly string[]): Promise<readonly LoadedTest[]> {
   const within = `${pathToFileURL(folder).href}/`;
+  const replacements = new Map([
+    ['vitest', import.meta.url],
+    ['fast-check', import.meta.resolve('./short-properties.ts')],
+  ]);
   registerHooks({
-    resolve: (specifier, context, next) =>
-      ['vitest', 'fast-check'].includes(specifier) && context.parentURL?.startsWith(within)
-        ? { url: import.meta.url, shortCircuit: true }
-        : next(specifier, context),
+    resolve: (specifier, context, next) => {
+      const url = context.parentURL?.startsWith(within) && replacements.get(specifier);
+      return url ? { url, shortCircuit: true } : next(specifier, context);
+    },
   });
   for (const file of globSync('**/*.test.ts', { cwd: folder, exclude }).sort()) {
     path.push(file);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { guestsText } from '../../packages/cluster-api/src/server/api/worker/guest-metrics.ts';
 import { readGuestFaults } from '../../packages/cluster-api/src/tools/shared/guest-lockouts.ts';
@@ -287,7 +287,7 @@ async function checkCounts(world: World): Promise<string[]> {
 
 test('every report says of the guests what they got', async () => {
   const [causes, warnings] = [new Set<unknown>(), new Set<string>()];
-  const agrees = fc.asyncProperty(fc.array(STEP, { minLength: 30, maxLength: 40 }), async (steps) => {
+  const agrees = fc.property(fc.array(STEP, { minLength: 30, maxLength: 40 }), async (steps) => {
     const world = new World();
     await world.start();
     for (const step of steps) {

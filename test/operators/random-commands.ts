@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const NETWORKS = ['red', 'blue'] as const;
 export const IPS = NETWORKS.flatMap((network) => [`10.0.0.1@${network}`, `10.0.0.2@${network}`]);

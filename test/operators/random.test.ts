@@ -1,5 +1,5 @@
 import { MetadClient } from '@metad/metad-api/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/framework/format-differences.ts';
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
@@ -176,8 +176,8 @@ test.for(SEEDS)(
     const [model, expectCurrent] = [new Model(site), await watchAll(site)];
     const story: Command[] = [];
     const steps = [
-      ...fc.sample(fc.tuple(openings, fc.constant(1)), { seed, numRuns: 1, unbiased: true }),
-      ...fc.sample(fc.tuple(commands, fc.nat(4)), { seed, numRuns: STEPS, unbiased: true }),
+      ...(await fc.sample(fc.noBias(fc.tuple(openings, fc.constant(1))), { seed, numRuns: 1 })),
+      ...(await fc.sample(fc.noBias(fc.tuple(commands, fc.nat(4))), { seed, numRuns: STEPS })),
     ];
     try {
       for (const [group, dice] of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from './effort.ts';
 
 fc.configureGlobal({ seed: SEED });

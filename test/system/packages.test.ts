@@ -106,7 +106,7 @@ test("the npm packages serve the tour's example, which has types", async () => {
     /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/guide/try-it.md'), 'utf8')) ?? [];
   writeFileSync(join(folder, 'example.ts'), example.replace('@metad/metad-api/client', 'metad-client'));
   await sh(`cd ${folder}; test -s node_modules/metad-client/README.md; test ! -e node_modules/@types/node
-    env -u npm_config_local_prefix npm install @types/node@24`);
+    env -u npm_config_local_prefix npm install @types/node@26`);
   await terminals.run(`
     metadctl put /shop/release 2.4.1
     metadctl host edit web-1 --path cluster=/shop

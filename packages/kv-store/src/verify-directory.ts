@@ -84,7 +84,7 @@ function hasState(dataDir: string): boolean {
 /** Reads all entries of the log, which verifies their checksums. */
 function readEntries({ log }: Store): void {
   const to = logIndex(log.lastLog.index + 1);
-  for (let next = log.compacted.index + 1; next < to; ) {
+  for (let next = log.compacted.index + 1; next < to;) {
     next += log.entries({ from: logIndex(next), to, maxBytes: maxReadBytes }).length;
   }
 }

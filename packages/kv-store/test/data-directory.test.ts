@@ -2,7 +2,7 @@ import { copyFileSync, readFileSync, rmSync, statSync, truncateSync, writeFileSy
 import { join } from 'node:path';
 import { logIndex } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, SEED } from '../../../test/runner/effort.ts';
 import { Store } from '../src/store.ts';
@@ -108,14 +108,14 @@ test.for<[string, (file: string) => void, string]>([
   expect(dump(openStore(directory).stateFile)).toEqual(dump(leader.stateFile));
 });
 
-test('a state that is cut off anywhere, or has a flipped bit in its header or schema, never stops the start', () => {
+test('a state that is cut off anywhere, or has a flipped bit in its header or schema, never stops the start', async () => {
   const original = stopped();
   const { size } = statSync(join(original, 'state.db'));
   const anyDamage = fc.oneof(
     fc.record({ length: fc.nat(size - 1) }),
     fc.record({ offset: fc.oneof(fc.nat(99), fc.nat(4095)), bit: fc.nat(7) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyDamage, (damage) => {
       const directory = copyOf(original);
       const file = join(directory, 'state.db');

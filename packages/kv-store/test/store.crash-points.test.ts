@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Entry, logIndex, term, unreachable } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/runner/effort.ts';
 import { Store, type StoreStep } from '../src/store.ts';
@@ -148,9 +148,9 @@ function expectWhole(directory: string, acknowledged: number): void {
   model.close();
 }
 
-test('a crash at any step of a snapshot, an installation, a repair or a compaction leaves the old or the new state', () => {
+test('a crash at any step of a snapshot, an installation, a repair or a compaction leaves the old or the new state', async () => {
   const actions = fc.array(anyAction, { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, fc.integer({ min: 0, max: 20 }), (list, crashAt) => {
       const directory = temporaryDirectory();
       const crashed = join(temporaryDirectory(), 'crashed');

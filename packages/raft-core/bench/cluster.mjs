@@ -76,7 +76,7 @@ export class Cluster {
 
   /** Runs until there is nothing left to do. */
   settle() {
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       for (const node of this.#nodes) if (node.maybeTurn(this.#send)) moved = true;
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LostCommitError } from '../src/follower.ts';
 import { logIndex, nodeId } from '../src/ids.ts';
@@ -66,8 +66,8 @@ const message = fc
   .tuple(peer, at, content)
   .map(([from, term, rest]) => ({ ...rest, from, to: nodeId(1), term }) as Message);
 
-test.for(['follower', 'leader'])('no message of a peer stops a %s', (role) => {
-  fc.assert(
+test.for(['follower', 'leader'])('no message of a peer stops a %s', async (role) => {
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 12 }), (messages) => {
       const solo = new Solo({ terms: [1, 2, 2], committed: 2, learners: [4] });
       if (role === 'leader') solo.leadAndCommit();

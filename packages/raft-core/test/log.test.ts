@@ -1,5 +1,5 @@
 import { queryObjects } from 'node:v8';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { MemoryDisk } from '../simulation/memory-disk.ts';
 import { type Entry, entryBytes } from '../src/entry.ts';
@@ -121,13 +121,13 @@ describe('memory', () => {
     expect(log.slice({ ...range, maxBytes: 2 * ENTRY_BYTES })).toHaveLength(2);
   });
 
-  test('a tail behaves like an array through pushes, drops and truncations', () => {
+  test('a tail behaves like an array through pushes, drops and truncations', async () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant('push' as const), count: fc.integer({ min: 1, max: 700 }) }),
       fc.record({ type: fc.constant('drop' as const), count: fc.integer({ min: 1, max: 700 }) }),
       fc.record({ type: fc.constant('truncate' as const), count: fc.integer({ min: 1, max: 20 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
         const tail = new LogTail(logIndex(1));
         let model: Entry[] = [];
@@ -210,9 +210,9 @@ describe('compaction and snapshots', () => {
   });
 });
 
-test('lastOfTermUpTo finds the same entry as a linear search', () => {
+test('lastOfTermUpTo finds the same entry as a linear search', async () => {
   const terms = fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 1, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(terms, fc.nat(60), fc.nat(45), fc.nat(45), (steps, at, end, begin) => {
       let sum = 1;
       const log = filled(steps.map((step) => (sum += step))).log;

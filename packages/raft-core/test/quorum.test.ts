@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type NodeId, nodeId } from '../src/ids.ts';
 import { type Configs, majority, reachedByQuorum, type VoteResult, voteResult } from '../src/quorum.ts';
@@ -115,9 +115,9 @@ describe('every single and joint config of up to four nodes', () => {
 const config = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 });
 const configs = fc.array(config, { minLength: 1, maxLength: 2 }).map(configsOf);
 
-test('reachedByQuorum equals a simple implementation', () => {
+test('reachedByQuorum equals a simple implementation', async () => {
   const matched = fc.array(fc.nat(12), { minLength: 10, maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(configs, matched, (voters, values) => {
       const reached = (node: NodeId) => values[node] ?? 0;
       const expected = Math.min(...voters.map((one) => naiveReached(one, reached)));
@@ -127,9 +127,9 @@ test('reachedByQuorum equals a simple implementation', () => {
   );
 });
 
-test('voteResult equals a simple implementation', () => {
+test('voteResult equals a simple implementation', async () => {
   const votes = fc.array(fc.option(fc.boolean(), { nil: undefined }), { minLength: 10, maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(configs, votes, (voters, values) => {
       const vote = (node: NodeId) => values[node];
       expect(voteResult(voters, vote)).toBe(naiveJointVote(voters, vote));

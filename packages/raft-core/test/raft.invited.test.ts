@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../src/ids.ts';
 import type { Membership } from '../src/membership.ts';
@@ -84,8 +84,8 @@ const answer = fc.oneof(
 );
 const input = fc.oneof(fc.tuple(answer, fc.nat(1)), fc.constant('reconnect' as const));
 
-test('the answers of an invited learner change nothing but its own progress', () => {
-  fc.assert(
+test('the answers of an invited learner change nothing but its own progress', async () => {
+  await fc.assert(
     fc.property(fc.array(input, { maxLength: 12 }), (inputs) => {
       const solo = leader();
       const others = () => ({

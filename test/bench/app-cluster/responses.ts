@@ -64,7 +64,7 @@ export class ResponseReader {
   }
 
   feed(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#expected === 'body' || this.#expected === 'chunk') {
         const piece = bytes.subarray(at, at + this.#missingBytes);
         at += piece.length;
@@ -111,7 +111,7 @@ export class ResponseReader {
   }
 
   #splitEvents(piece: Buffer): void {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const end = piece.indexOf(NEWLINE, at) + 1;
       const isEmptyLine = this.#endsInNewline && end === at + 1;
       this.#listener.body(piece.subarray(at, end || piece.length));

@@ -82,7 +82,7 @@ export async function measureWakes(run: Run, { isShared }: { readonly isShared: 
   let [members, responses, changes] = [0, 0, 0];
   const follow = async (address: string, firstVersion: string | undefined): Promise<void> => {
     const agent = new Agent({ keepAlive: true });
-    for (let version = firstVersion; version !== undefined; ) {
+    for (let version = firstVersion; version !== undefined;) {
       const path = `/self?wait=true&timeout=${LONG_POLL_SECONDS}&prev_version=${version}`;
       const poll = { ...readOf(site, address), path, agent };
       version = (await clients.read(poll, 1000 * LONG_POLL_SECONDS + PATIENCE_MS))?.version;

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { missingGo } from '../../harness/agent.ts';
@@ -108,7 +108,7 @@ test(`${AGENTS} agents keep their files through ${KILLS} kills, a lagging learne
   await metadctlOk('backup', backup, ...cluster.endpoints(1));
   const saved = count;
 
-  const rounds = fc.sample(fc.tuple(fc.constantFrom(...VOTERS), fc.nat(AGENTS - 1)), {
+  const rounds = await fc.sample(fc.tuple(fc.constantFrom(...VOTERS), fc.nat(AGENTS - 1)), {
     numRuns: KILLS,
     seed: SEED,
   });

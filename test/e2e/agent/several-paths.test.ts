@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
@@ -40,7 +40,7 @@ test('a rollout passes only when the files of all watched paths are right', {
     await guest.start('--watch');
   }
 
-  const steps = fc.sample(STEP, { seed: SEED, numRuns: isLong ? 30 : 4 });
+  const steps = await fc.sample(STEP, { seed: SEED, numRuns: isLong ? 30 : 4 });
   for (const [index, { part, isGood, restart }] of steps.entries()) {
     const value = `${isGood ? 'good' : 'bad'}-${index}`;
     if (restart === 'agent') for (const guest of guests) await guest.kill();

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -37,9 +37,11 @@ const cluster = useCluster();
 let decksDealt = 0;
 
 /** Returns a function that deals a shuffled deck. No item comes again before all have, so a short run has each. */
-function dealer<T>(deck: readonly T[]): () => T {
+async function dealer<T>(deck: readonly T[]): Promise<() => T> {
   const shuffled = fc.shuffledSubarray([...deck], { minLength: deck.length });
-  const items = fc.sample(shuffled, { numRuns: ROUNDS, seed: (SEED % 2 ** 24) * 64 + decksDealt++ }).flat();
+  const items = (
+    await fc.sample(shuffled, { numRuns: ROUNDS, seed: (SEED % 2 ** 24) * 64 + decksDealt++ })
+  ).flat();
   return () => items.shift() as T;
 }
 
@@ -49,14 +51,14 @@ interface Team {
   nextStep(): Step;
 }
 
-function createTeam(name: string, subnet: number): Team {
+async function createTeam(name: string, subnet: number): Promise<Team> {
   const tenant = new Tenant(cluster, name, subnet);
   const [write, fault, branch] = [
-    dealer(WRITE_DECK),
-    dealer(FAULT_DECK),
-    dealer([...BRANCHES, 'role'] as const),
+    await dealer(WRITE_DECK),
+    await dealer(FAULT_DECK),
+    await dealer([...BRANCHES, 'role'] as const),
   ];
-  const [machine, back] = [dealer([...Array(MACHINES_WITH_HOST).keys()]), dealer([0, 0, 1, 2])];
+  const [machine, back] = [await dealer([...Array(MACHINES_WITH_HOST).keys()]), await dealer([0, 0, 1, 2])];
   const nextStep = () => ({
     write: write(),
     machine: machine(),
@@ -100,8 +102,8 @@ test(`files and the gate agree with plain reads through ${ROUNDS} rounds (seed $
   timeout: 900_000,
 }, async () => {
   await cluster.form(NODES.length);
-  const teams = [createTeam('red', 1), createTeam('blue', 2)];
-  const [nextNode, nextSignal] = [dealer(NODES), dealer(['SIGTERM', 'SIGKILL'] as const)];
+  const teams = [await createTeam('red', 1), await createTeam('blue', 2)];
+  const [nextNode, nextSignal] = [await dealer(NODES), await dealer(['SIGTERM', 'SIGKILL'] as const)];
   const machines = teams.flatMap(({ tenant }) => tenant.machines);
   const story: string[] = [];
   onTestFinished(async () => void (await Promise.all(machines.map((machine) => machine.close()))));

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer } from 'node:tls';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { SmallDisk, whyNoSmallDisk } from '../../faults/causes/small-disk.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -247,7 +247,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       undoes: fc.boolean(),
     });
     let stored: string[] = [];
-    for (const { days, keep, every, undoes } of fc.sample(step, 12)) {
+    for (const { days, keep, every, undoes } of await fc.sample(step, { numRuns: 12 })) {
       const before = await lastBackup();
       await manage().data.merge('/', { step: randomBytes(8).toString('hex') });
       if (undoes) await asAdmin('undo', String(await cluster.version(1)), '--yes');

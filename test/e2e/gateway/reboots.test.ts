@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { RebootState } from '@metad/metad-api/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
@@ -123,7 +123,7 @@ describe('reboots behind a gateway', skipFor(whyNoHypervisor()), () => {
 
   test('a VM is safe exactly if its guest gets its UUID from OpenStack, or boots from a known drive', async () => {
     const seen = new Set<RebootState>();
-    for (const [round, { vms, event }] of fc.sample(ROUND, { seed: SEED, numRuns: 5 }).entries()) {
+    for (const [round, { vms, event }] of (await fc.sample(ROUND, { seed: SEED, numRuns: 5 })).entries()) {
       const defined = vms.map(({ firmware, drive }, at) => ({ ...VMS[at], ...firmware, drive }) as Vm);
       const edits = VMS.map(({ name }, at) => ({
         patch: `/v1/hosts/${name}`,

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
@@ -84,7 +84,7 @@ describe.for([
     await cluster.form(1, ...flags);
     const manage = cluster.client([1]);
     await manage.hosts.put('web', { addresses: [GUEST], data: { secret: 'first' } });
-    for (const [round, plan] of fc.sample(rounds, { seed, numRuns: isLong ? 8 : 2 }).entries()) {
+    for (const [round, plan] of (await fc.sample(rounds, { seed, numRuns: isLong ? 8 : 2 })).entries()) {
       if (round > 0) await removeAll(plan.restartedWhileRemoved);
       const before = round > 0 ? await waitUntil(() => gauge(plan.watched, 'version'), 'a version') : 0;
       for (let at = 0; at < writes; at += 1)

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { useDelayingProxy } from '../../harness/delaying-proxy.ts';
@@ -246,7 +246,7 @@ const rounds = fc.record({
   delaysMs: fc.array(fc.nat(300), { minLength: 3, maxLength: 3 }),
 });
 
-test.for(fc.sample(rounds, { seed: 128, numRuns: 5 }))(
+test.for(await fc.sample(rounds, { seed: 128, numRuns: 5 }))(
   'concurrent commands have the result of some sequence, and an abandoned one does not override it (%#)',
   async ({ abandoned, concurrent, delaysMs }) => {
     const held = proxy.holdChanges(1);

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { MetadManageClient } from '@metad/metad-api/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { apply, readDesiredState } from '../../../packages/cluster-api/src/tools/metadctl/apply/apply.ts';
@@ -144,7 +144,7 @@ test('export, then apply over any other state, gives the same state', async () =
     // The tenants come last, because the grants may cross them.
     for (const { name, tenant } of hosts) await client.hosts.patch(name, { tenant });
   };
-  const property = fc.asyncProperty(STATE, STATE, async (wanted, other) => {
+  const property = fc.property(STATE, STATE, async (wanted, other) => {
     await fill(wanted);
     const [before, folder] = [await state(), folderOf()];
     expect(await run(`export ${folder}`)).toMatchObject({ code: 0 });

@@ -76,7 +76,7 @@ describe('clients', () => {
         true,
       ]);
       const [tcp, held] = [connectTcp(port, '127.0.0.1'), new PassThrough()];
-      const late = open({ ...own, socket: Duplex.from({ readable: held, writable: tcp }) });
+      const late = open({ ...own, socket: Duplex.from({ readable: held, writable: tcp } as never) });
       await once(tcp, 'readable');
       const finish = () => {
         tcp.pipe(held);

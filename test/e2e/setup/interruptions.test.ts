@@ -1,5 +1,5 @@
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../runner/effort.ts';
 import { NEEDS_ROOT } from './lab.ts';
@@ -29,11 +29,11 @@ test.for(seeds(isLong ? 3 : 1))(
   { ...NEEDS_ROOT, timeout: 1_200_000 },
   async (seed) => {
     const site = await InstalledSite.open(undefined, 'old.deb');
-    const [order = []] = fc.sample(fc.shuffledSubarray([...ACTS], { minLength: ACTS.length }), {
+    const [order = []] = await fc.sample(fc.shuffledSubarray([...ACTS], { minLength: ACTS.length }), {
       seed,
       numRuns: 1,
     });
-    const dice = fc.sample(fc.nat(999), { seed, numRuns: 100, unbiased: true });
+    const dice = await fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 100 });
     const roll = (sides: number): number => (dice.pop() ?? 0) % sides;
     let voters = MACHINES.slice(0, 3);
     let file = 'old.deb';

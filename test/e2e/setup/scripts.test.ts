@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { commandOf } from '../../../packages/cluster-api/src/tools/metadctl/setup/machine.ts';
 import { ROOT } from '../../runner/parts.ts';
@@ -45,9 +45,9 @@ test("the override for needrestart excludes only the node, and keeps the distrib
   );
 });
 
-test("any value reaches a script unchanged, through the user's shell", () => {
+test("any value reaches a script unchanged, through the user's shell", async () => {
   const unit = fc.constantFrom(...' \'"\\$`\n;#*~%=-é', '$(echo x)');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), fc.constantFrom('sh', 'bash'), (VALUE, shell) => {
       const command = commandOf('printf \'%s\' "$VALUE"', { VALUE });
       expect(

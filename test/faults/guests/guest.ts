@@ -90,7 +90,7 @@ export class Guest {
 
   /** Only waits, like an idle agent. Its gateway keeps its long polls open at a node. */
   async idle(): Promise<void> {
-    for (let version = 0; !this.#around.signal.aborted; ) {
+    for (let version = 0; !this.#around.signal.aborted;) {
       const [seen] = await this.ask(version === 0 ? 'read' : 'poll', version, RENEWING);
       if (seen !== undefined && showsState(seen)) version = seen.version ?? version;
       else if (seen?.status !== 204) await sleep(PAUSE_MS);

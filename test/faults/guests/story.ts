@@ -122,7 +122,7 @@ class Story {
       this.#slownesses.push(...this.#random.shuffled<Slowness>([...SLOW_CAUSES, 'bandwidth']));
     site.slowNode = id;
     site.slow.slowDown(id, this.#slownesses.pop() ?? 'disk');
-    for (const endAt = performance.now() + SLOW_MS; performance.now() < endAt; )
+    for (const endAt = performance.now() + SLOW_MS; performance.now() < endAt;)
       await this.#keepWriting(ROUTES.length * WRITE_PAUSE_MS);
   }
 

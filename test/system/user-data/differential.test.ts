@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { MERGE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hostNode } from '../../../packages/metad-api/test/support/host-calls.ts';
 import { isLong, SEED } from '../../runner/effort.ts';
@@ -67,7 +67,7 @@ const randomParts = fc.uniqueArray(
 const SAMPLES: readonly (readonly Part[])[] = [
   (Object.keys(KINDS) as Kind[]).map((kind) => [kind]),
   [['config'], ['script'], ['script'], ...NAMES.map((name): Part => ['script', name])],
-  ...fc.sample(randomParts, { seed: SEED, numRuns: isLong ? 30 : 4 }),
+  ...(await fc.sample(randomParts, { seed: SEED, numRuns: isLong ? 30 : 4 })),
 ];
 
 function fileOf(parts: readonly Part[]): Buffer {

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { MERGE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hostNode } from '../../../packages/metad-api/test/support/host-calls.ts';
 import { seeds } from '../../runner/effort.ts';
@@ -78,7 +78,7 @@ test.for(seeds(2))(
     const joined = fc
       .array(file, { minLength: 2, maxLength: 5 })
       .filter((stack) => stack.at(-1)?.merge === true);
-    const stacks = fc.sample(joined, { seed, numRuns: STACKS });
+    const stacks = await fc.sample(joined, { seed, numRuns: STACKS });
     const { node, must } = hostNode({ level: MERGE_LEVEL });
     const served = [];
     for (const stack of stacks) {

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Good user-data, and small changes of it. Each part has a line with an effect that shows whether cloud-init has used it.
 
@@ -167,9 +167,12 @@ function sampleOf([ids, make]: (typeof GOOD)[number], choice?: Choice): Sample {
 
 export const GOOD_SAMPLES = GOOD.map((good) => sampleOf(good));
 
-export function changedSamples(seed: number, count: number): Sample[] {
+export async function changedSamples(seed: number, count: number): Promise<Sample[]> {
   const any = fc.noBias(fc.nat(9999));
   const choice = fc.record({ text: any, line: any, change: fc.noBias(fc.nat(CRLF)), at: any, sign: any });
-  const drawn = fc.sample(fc.tuple(fc.noBias(fc.constantFrom(...GOOD)), choice), { seed, numRuns: count });
+  const drawn = await fc.sample(fc.tuple(fc.noBias(fc.constantFrom(...GOOD)), choice), {
+    seed,
+    numRuns: count,
+  });
   return drawn.map(([good, chosen]) => sampleOf(good, chosen));
 }

@@ -31,7 +31,7 @@ test('cloud-init uses each part of the good files, and they get no warning', asy
 test.for(seeds(4))(
   'a changed file gets a warning if cloud-init loses a part of it (seed %i)',
   async (seed) => {
-    const results = await compare(changedSamples(seed, 500));
+    const results = await compare(await changedSamples(seed, 500));
     const [harmed, whole] = [
       results.filter(({ lost }) => lost.length > 0),
       results.filter(({ lost, complaints }) => lost.length + complaints.length === 0),

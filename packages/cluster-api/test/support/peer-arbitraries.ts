@@ -12,7 +12,7 @@ import {
   type SnapshotMeta,
   term,
 } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Call, CallError, CallOutcome } from '../../src/server/peers/wire/call.ts';
 import type { ComparisonFrame } from '../../src/server/peers/wire/comparison-frame.ts';
 import type { DigestMark } from '../../src/server/peers/wire/frame.ts';

@@ -95,7 +95,7 @@ function* searchHistory(db: Database.Database, path: string) {
     .raw();
   const isAtErasedPath = matcherOf(path);
   const [inHistory, changing]: [Version[], Version[]] = [[], []];
-  for (let after: number | undefined = 0; after !== undefined; ) {
+  for (let after: number | undefined = 0; after !== undefined;) {
     const rows = page.all(after);
     for (const [version, text] of rows) {
       const changes = text === null ? null : decodeNames(text).filter(isAtErasedPath);

@@ -138,7 +138,7 @@ function hashTable(db: Database.Database, name: string, { key, columns }: Compar
     };
   };
   const [first, next] = [prepare(''), prepare(`WHERE (${key}) > (${parameters})`)];
-  for (let after: unknown[] | undefined = []; after !== undefined; ) {
+  for (let after: unknown[] | undefined = []; after !== undefined;) {
     const statements: typeof first = after.length === 0 ? first : next;
     for (const list of statements.lists.get(...after) ?? []) {
       sum.update(`${list?.length ?? 0}\n`).update(list ?? '');

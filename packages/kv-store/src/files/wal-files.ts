@@ -41,10 +41,10 @@ export function usedWalBytes(db: Database.Database): number {
 
 function rewrite(handle: number, bytes: number): void {
   const chunk = Buffer.allocUnsafe(Math.min(bytes, CHUNK_BYTES));
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const read = readSync(handle, chunk, 0, Math.min(chunk.length, bytes - at), at);
     assert(read > 0, 'the write-ahead log is shorter than SQLite reports');
-    for (let done = 0; done < read; ) done += writeSync(handle, chunk, done, read - done, at + done);
+    for (let done = 0; done < read;) done += writeSync(handle, chunk, done, read - done, at + done);
     at += read;
   }
 }
@@ -93,7 +93,7 @@ export function reserveFile(file: string, bytes: number): boolean {
 
 function writeZeros(handle: number, from: number, to: number): boolean {
   try {
-    for (let at = from; at < to; ) at += writeSync(handle, ZEROS, 0, Math.min(ZEROS.length, to - at), at);
+    for (let at = from; at < to;) at += writeSync(handle, ZEROS, 0, Math.min(ZEROS.length, to - at), at);
     return true;
   } catch (error) {
     // The disk is full, or a quota or the maximum file size is reached.

@@ -136,7 +136,7 @@ function countFrames(handle: number, enough: number): FrameCounts {
  */
 function* readFrames(handle: number): Generator<Buffer> {
   const chunk = Buffer.alloc(FRAMES_PER_READ * FRAME_BYTES);
-  for (let bytes = chunk.length; bytes === chunk.length; ) {
+  for (let bytes = chunk.length; bytes === chunk.length;) {
     bytes = readSync(handle, chunk);
     for (let at = 0; at + FRAME_BYTES <= bytes; at += FRAME_BYTES) yield chunk.subarray(at, at + FRAME_BYTES);
   }

@@ -97,7 +97,7 @@ export class KeptBranches {
  * not enough: in byte order `/a-b` lies between `/a` and `/a/b`.
  */
 function isWithin(seek: Seek, branches: readonly string[]): boolean {
-  for (let from = ''; ; ) {
+  for (let from = ''; ;) {
     const name = seek(from);
     if (name === undefined) return true;
     const branch = branches.find((one) => isAtOrBelow(name, one));

@@ -1,6 +1,6 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../test/runner/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../src/apply/command-applier.ts';
@@ -74,8 +74,8 @@ function valuesByVersion(view: StateView): Map<number, Map<string, string>> {
   return found;
 }
 
-test('writes have the same results and the same history as in a simple model', () => {
-  fc.assert(
+test('writes have the same results and the same history as in a simple model', async () => {
+  await fc.assert(
     fc.property(anyWrites, (writes) => {
       const file = join(temporaryDirectory(), 'state.db');
       const state = StateMachine.open(file, LIMITS);
@@ -142,8 +142,8 @@ const nearWrites = fc.array(fc.array(nearOperation, { minLength: 1, maxLength: 4
   maxLength: 9,
 });
 
-test('`unchangedSince` holds for the same paths and versions as in a simple model', () => {
-  fc.assert(
+test('`unchangedSince` holds for the same paths and versions as in a simple model', async () => {
+  await fc.assert(
     fc.property(nearWrites, (writes) => {
       const state = StateMachine.open(join(temporaryDirectory(), 'state.db'), LIMITS);
       const naive = new NaiveWrites(MAX_VERSIONS);
@@ -174,8 +174,8 @@ const budgetedWrites = fc.array(
   { minLength: 1, maxLength: 25 },
 );
 
-test('the same entries make the same rows in all tables: in batches, replayed, or continued from a snapshot', () => {
-  fc.assert(
+test('the same entries make the same rows in all tables: in batches, replayed, or continued from a snapshot', async () => {
+  await fc.assert(
     fc.property(budgetedWrites, fc.array(fc.nat(24), { maxLength: 4 }), fc.nat(24), (writes, cuts, at) => {
       const entries = writes.map((write, index) => bareEntry(index + 1, write));
       const one = open();

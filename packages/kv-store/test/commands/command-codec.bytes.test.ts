@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr/pack';
 import { expect, test } from 'vitest';
 import { type Command, writeOf } from '../../src/commands/command.ts';
@@ -59,7 +59,7 @@ function shortest(value: Plain): string {
   return length < 65_536 ? `da${hex(length, 2)}${body}` : `db${hex(length, 4)}${body}`;
 }
 
-test('every value has its shortest form, whatever was encoded before', () => {
+test('every value has its shortest form, whatever was encoded before', async () => {
   const item = fc.oneof(
     { weight: 10, arbitrary: fc.nat(127) },
     {
@@ -70,7 +70,7 @@ test('every value has its shortest form, whatever was encoded before', () => {
     { weight: 1, arbitrary: fc.constantFrom(...TEXTS) },
   );
   const list = fc.array(fc.oneof(item, fc.array(item)), { maxLength: 20, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(list, fc.constantFrom(1, 9, 17), (value, head) => {
       const bytes = packPlain(value, head);
       expect(bytes.toString('hex')).toBe('00'.repeat(head) + shortest(value));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, test } from 'vitest';
 import { type Command, writeOf } from '../../src/commands/command.ts';
@@ -24,8 +24,8 @@ function withWriteBody(body: Uint8Array): Uint8Array {
 
 const anyLogCommand = fc.oneof<fc.Arbitrary<Command>[]>(anyCommand, anyWrite);
 
-test('every command can be decoded, and equal commands have equal bytes', () => {
-  fc.assert(
+test('every command can be decoded, and equal commands have equal bytes', async () => {
+  await fc.assert(
     fc.property(anyLogCommand, (command) => {
       const bytes = encodeCommand(command);
       expect(decodeCommand(bytes)).toEqual(command);
@@ -41,8 +41,8 @@ test('long and large commands can be decoded', () => {
   expect(decodeCommand(encodeCommand(command))).toEqual(command);
 });
 
-test('random bytes are refused or are a valid command', () => {
-  fc.assert(
+test('random bytes are refused or are a valid command', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.constantFrom(1, 2), (body, format) => {
       try {
         decodeCommand(format === 1 ? withBody(body) : withWriteBody(body));
@@ -54,9 +54,9 @@ test('random bytes are refused or are a valid command', () => {
   );
 });
 
-test('a command with a changed, removed or added byte is refused or is another valid command', () => {
+test('a command with a changed, removed or added byte is refused or is another valid command', async () => {
   const damage = fc.record({ at: fc.nat(), byte: fc.nat(255), cut: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(anyLogCommand, damage, (command, { at, byte, cut }) => {
       const bytes = Buffer.from(encodeCommand(command));
       const damaged = cut ? bytes.subarray(0, at % bytes.length) : Buffer.from(bytes);

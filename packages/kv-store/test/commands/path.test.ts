@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   canonicalPath,
@@ -27,8 +27,8 @@ test.each([
   expect(canonicalPath(expected)).toBe(expected);
 });
 
-test('a path consists of its parent and its last name', () => {
-  fc.assert(
+test('a path consists of its parent and its last name', async () => {
+  await fc.assert(
     fc.property(anyPath, (path) => {
       const parent = parentOf(path) ?? '';
       const name = segmentsOf(path).at(-1);
@@ -41,9 +41,9 @@ test('a path consists of its parent and its last name', () => {
   expect(segmentsOf(ROOT)).toEqual([]);
 });
 
-test('the range below a path has exactly the paths below it, in byte order', () => {
+test('the range below a path has exactly the paths below it, in byte order', async () => {
   const bytes = (text: string) => Buffer.from(text);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(anyPath, fc.constant(ROOT)), anyPath, (above, path) => {
       const { from, to } = rangeBelow(above);
       const inside =

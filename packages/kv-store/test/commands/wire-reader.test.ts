@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import { WireError, WireReader } from '../../src/commands/wire-reader.ts';
@@ -7,8 +7,8 @@ function reading(value: unknown): WireReader {
   return new WireReader(pack(value));
 }
 
-test('reads every non-negative safe integer as msgpackr writes it', () => {
-  fc.assert(fc.property(fc.maxSafeNat(), (value) => reading(value).integer() === value));
+test('reads every non-negative safe integer as msgpackr writes it', async () => {
+  await fc.assert(fc.property(fc.maxSafeNat(), (value) => reading(value).integer() === value));
   for (const value of [
     0,
     127,

@@ -49,7 +49,7 @@ test.for(SEEDS)(
     const entries = applyRandomLog(file, { seed, level: 7, length: 200 });
     let other = withState(newFile(), () => undefined);
     giveOldLayout(other);
-    for (let at = 0; at < entries.length; ) {
+    for (let at = 0; at < entries.length;) {
       const batch = entries.slice(at, at + 1 + below(60));
       withState(other, (state) => state.apply(batch));
       if (below(2) === 0) other = snapshotOf(other, below(3) === 0);

@@ -21,7 +21,7 @@ test.for(SEEDS)('no difference between two points of log %i counts as damage', (
   });
   const files: string[] = [];
   const causes = new Set<string>();
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const [file, before] = [join(directory, `${at}.db`), files.at(-1)];
     if (before !== undefined) copyFileSync(before, file);
     const state = StateMachine.open(file, SMALL_LIMITS);

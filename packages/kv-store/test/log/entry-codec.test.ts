@@ -1,5 +1,5 @@
 import { nodeId } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeEntry,
@@ -29,9 +29,9 @@ test('entries of every type can be decoded', () => {
   for (const one of entries) expect(decodeEntry(encodeEntry(one))).toEqual(one);
 });
 
-test('every change of a row is detected', () => {
+test('every change of a row is detected', async () => {
   const row = encodeEntry(entry(5, { type: 'command', data: Buffer.from('payload') }, 3));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(3), fc.integer({ min: 1, max: 5 }), (column, by) => {
       const changed = row.map((value, at) => (at === column ? Number(value) + by : value));
       expect(() => decodeEntry(changed as unknown as EntryRow)).toThrow(EntryFormatError);

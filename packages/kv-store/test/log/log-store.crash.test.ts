@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, readFileSync, statSync, writeFileSync } from 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { logIndex, term } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../test/runner/effort.ts';
 import { LogStore } from '../../src/log/log-store.ts';
@@ -37,9 +37,9 @@ function damage(file: string, offset: number, how: string): void {
   }
 }
 
-test('after a crash the log has all synced batches, and no part of a batch', () => {
+test('after a crash the log has all synced batches, and no part of a batch', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, anyDamage, (batches, { at, how }) => {
       const directory = temporaryDirectory();
       const log = LogStore.open(join(directory, 'log.db'));
@@ -79,8 +79,8 @@ test('after a crash the log has all synced batches, and no part of a batch', () 
   );
 });
 
-test('after a crash the log replays the lost entries of the state, with the same rows and digest', () => {
-  fc.assert(
+test('after a crash the log replays the lost entries of the state, with the same rows and digest', async () => {
+  await fc.assert(
     fc.property(anyDamage, ({ at, how }) => {
       const directory = temporaryDirectory();
       const store = Store.open(directory);

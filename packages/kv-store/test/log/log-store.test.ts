@@ -10,7 +10,7 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../test/runner/effort.ts';
 import { prepareLogStatements } from '../../src/log/log-schema.ts';
@@ -160,7 +160,7 @@ class Compare implements fc.Command<Model, Real> {
   }
 }
 
-test('the log behaves like an array, through appends, truncations and restarts', () => {
+test('the log behaves like an array, through appends, truncations and restarts', async () => {
   const sizes = fc.array(fc.constantFrom(0, 1, 2, 50, 5000), { maxLength: 5 });
   const commands = fc.commands(
     [
@@ -173,7 +173,7 @@ test('the log behaves like an array, through appends, truncations and restarts',
     ],
     { maxCommands: 30 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (steps) => {
       const file = join(temporaryDirectory(), 'log.db');
       const real: Real = { log: LogStore.open(file) };

@@ -16,7 +16,7 @@ import { encodeOldCommand } from '../support/old-commands.ts';
 
 /** A generator of the same numbers in every run. */
 function* numbers(): Generator<number, never> {
-  for (let state = 1; ; ) {
+  for (let state = 1; ;) {
     state = (state * 48_271) % 0x7fff_ffff;
     yield state;
   }

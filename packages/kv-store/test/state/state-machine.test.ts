@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { AssertionError } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../test/runner/effort.ts';
 import type { Command } from '../../src/commands/command.ts';
@@ -73,9 +73,9 @@ test('applied entries are kept after a restart', () => {
   expect(openState(file)).toMatchObject({ applied, version, membership, digest });
 });
 
-test('the same entries make the same state on every node, in any batches', () => {
+test('the same entries make the same state on every node, in any batches', async () => {
   const batches = fc.array(fc.array(anyCommand, { maxLength: 5 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, (parts) => {
       const files = [0, 1].map(() => join(temporaryDirectory(), 'state.db'));
       const [one, other] = files.map((file) => StateMachine.open(file));

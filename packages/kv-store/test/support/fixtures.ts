@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Entry, logIndex, type Membership, nodeId, type Payload, term } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { onTestFinished } from 'vitest';
 import type { AppliedBatch } from '../../src/apply/tables/change.ts';
 import {

@@ -209,7 +209,7 @@ export class Attempts {
     const stepMs = patienceMs / 4;
     // The wait ends one step before `patienceMs`, which leaves time for the final probes of all nodes below.
     const nextEndMs = () => performance.now() + patienceMs - stepMs;
-    for (let endMs = nextEndMs(); ; ) {
+    for (let endMs = nextEndMs(); ;) {
       await pause(stepMs, signals);
       const limitMs = Math.max(endMs - performance.now(), stepMs) + 1;
       if ((await probes.healthOf(node, { limitMs, signals })) === HEALTH.current) endMs = nextEndMs();

@@ -43,7 +43,7 @@ export async function download<T>(connection: Connection, plan: DownloadPlan<T>)
   const failures: Failure[] = [];
   const first = connection.current;
   let untried = [first, ...connection.othersThan(first)];
-  for (let node: RingNode | undefined = first; node !== undefined; ) {
+  for (let node: RingNode | undefined = first; node !== undefined;) {
     const isLastTry = plan.returnsBody || untried.length === 1;
     const attempt = await attempts.send(node, isLastTry ? { ...outgoing, maxPauseMs: undefined } : outgoing);
     if (isIdleClose(attempt)) continue;

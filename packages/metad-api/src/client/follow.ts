@@ -53,7 +53,7 @@ export async function* follow(
 ): AsyncGenerator<FollowEvent, void, undefined> {
   const options = checkOptions(given, { from: VERSION, partial: FLAG, onFailure: FUNCTION });
   const isEnded = () => connection.signals(options.signal).some(({ aborted }) => aborted);
-  for (let { from } = options; !isEnded(); ) {
+  for (let { from } = options; !isEnded();) {
     const newest = connection.version;
     const page = await readPage(connection, path, { ...options, from }).catch((error: unknown) => {
       if (isEnded() || (error instanceof MetadError && error.details?.remedy === 'listAnew')) return null;

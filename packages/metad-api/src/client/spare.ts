@@ -98,7 +98,7 @@ export class Spare {
    * double the load when the nodes are busiest.
    */
   async #whileQueued(node: RingNode, signals: Signals): Promise<void> {
-    for (const endMs = performance.now() + READ_PATIENCE_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + READ_PATIENCE_MS; performance.now() < endMs;) {
       const health = await this.#connection.probes.healthOf(node, { limitMs: PROBE_MS, signals });
       if (health !== HEALTH.current) return;
       await pause(PROBE_MS, signals);

@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../test/runner/effort.ts';
 import { MetadClient, MetadError, MetadManageClient } from '../../src/client/index.ts';
@@ -111,7 +111,7 @@ test.each(Object.entries(STORING))(
   async (name, [path, write]) => {
     const { manage, sent } = await start();
     await manage.hosts.put('h', { addresses: [] });
-    const property = fc.asyncProperty(sample, async ([inner, stored]) => {
+    const property = fc.property(sample, async ([inner, stored]) => {
       await manage.data.replace(path, { old: 'x' });
       const requests = sent.count + (name === 'data.merge' ? 1 : 0);
       // The data of a host or a profile must be an object.
@@ -225,7 +225,7 @@ test('arbitrary arguments of a write cause no error other than a MetadError', as
   const all = { withBigInt: true, withBoxedValues: true, withDate: true, withMap: true, withSet: true };
   const anything = fc.anything({ ...all, withTypedArray: true, withSparseArray: true, maxDepth: 2 });
   const writes = fc.constantFrom(...Object.entries(WRITES));
-  const property = fc.asyncProperty(writes, fc.nat(), anything, async ([name, valid], position, value) => {
+  const property = fc.property(writes, fc.nat(), anything, async ([name, valid], position, value) => {
     const args = [...valid, {}].with(position % (valid.length + 1), value);
     expect((await failure(invoke(manage, name, args))).kind).toMatch(/^(?:invalid|forbidden)$/);
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { isLong } from '../../../../test/runner/effort.ts';
@@ -251,7 +251,7 @@ const round = fc.record({
 
 test('followers of each kind agree with a plain read after any calls', async () => {
   const rounds = fc.array(round, { minLength: 1, maxLength: 15, size: 'max' });
-  const property = fc.asyncProperty(fc.constantFrom(...PATHS), rounds, async (path, all) => {
+  const property = fc.property(fc.constantFrom(...PATHS), rounds, async (path, all) => {
     const both = { proxies: [PROXY], neutron: true };
     const scene = await Scene.open([RANGE, ['PUT', '/v1/networks/red', both], RED_HOST, MAP]);
     const { node, followers } = scene;

@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import type http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { isLong } from '../../../../test/runner/effort.ts';
@@ -534,7 +534,7 @@ test('whatever the nodes do, a watch yields only real states, in order, each onc
   });
   const spares = fc.constantFrom(0, 3, Number.POSITIVE_INFINITY);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), spares, async (steps, spareAfterMs) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 8 }), spares, async (steps, spareAfterMs) => {
       const cluster = new UnreliableCluster();
       const nodes = await Promise.all([1, 2, 3].map(() => StubNode.start(cluster.handle)));
       const client = clientOf(

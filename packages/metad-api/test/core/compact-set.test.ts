@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Groups } from '../../src/core/compact-set.ts';
 
 const ITEMS = [{ id: 0 }, { id: 1 }, { id: 2 }];
 
-test('groups behave like a map of sets, and keep no empty one', () => {
+test('groups behave like a map of sets, and keep no empty one', async () => {
   const step = fc.tuple(
     fc.constantFrom('add', 'delete'),
     fc.constantFrom('a', 'b'),
@@ -21,7 +21,7 @@ test('groups behave like a map of sets, and keep no empty one', () => {
       expect([[...groups.keys()].sort(), groups.isEmpty]).toEqual([filled, filled.length === 0]);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test.for([1, 3])('each of %d items is visited once, although the visit removes it', (count) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readDuration, readSeconds } from '../../src/core/duration.ts';
 import { readExpiry } from '../../src/core/http/expiry.ts';
@@ -28,9 +28,9 @@ test.each([
   expect(readDuration(text)).toBeNaN();
 });
 
-test('any choice of units adds up', () => {
+test('any choice of units adds up', async () => {
   const counts = fc.array(fc.nat(9999), { minLength: UNITS.length, maxLength: UNITS.length });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(UNITS, { minLength: 1 }), counts, (units, numbers) => {
       const text = units.map(([name], at) => `${numbers[at]}${name}`).join('');
       expect(readDuration(text)).toBe(units.reduce((sum, [, ms], at) => sum + ms * (numbers[at] ?? 0), 0));

@@ -1,5 +1,5 @@
 import type { AccessRule, ContentCommand, Leaf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addGateway, VM_UUID } from './test-gateway.ts';
 
 /** The inputs of the wait model. Each world is small, so that random commands and waits meet often. */

@@ -64,7 +64,7 @@ async function keyIdOf(key: x509.PublicKey): Promise<string> {
 }
 
 /** Signs with node:crypto. The default provider, WebCrypto, refuses authorities on Brainpool curves or secp256k1. */
-function signerOf(key: KeyObject): { readonly signingKey: object; readonly provider: object } {
+function signerOf(key: KeyObject): { readonly signingKey: CryptoKey; readonly provider: Crypto } {
   const namedCurve = key.asymmetricKeyDetails?.namedCurve ?? '';
   const subtle = {
     sign(_algorithm: unknown, _key: unknown, bytes: ArrayBuffer): Uint8Array {
@@ -73,5 +73,6 @@ function signerOf(key: KeyObject): { readonly signingKey: object; readonly provi
       return new Uint8Array(signature);
     },
   };
-  return { signingKey: { algorithm: { name: 'ECDSA', namedCurve } }, provider: { subtle } };
+  const algorithm = { name: 'ECDSA', namedCurve };
+  return { signingKey: { algorithm } as unknown as CryptoKey, provider: { subtle } as unknown as Crypto };
 }

@@ -39,7 +39,7 @@ function readUpTo(handle: number, maxBytes: number): Buffer | null {
   if (size > maxBytes) return null;
   // A pipe has the size 0. For a file, the extra byte lets the last read find the end without growing the buffer.
   let buffer = Buffer.allocUnsafe(size === 0 ? PIPE_BYTES : size + 1);
-  for (let length = 0; length <= maxBytes; ) {
+  for (let length = 0; length <= maxBytes;) {
     if (length === buffer.length) buffer = Buffer.concat([buffer], 2 * length);
     const read = readSync(handle, buffer, length, buffer.length - length, null);
     if (read === 0) return buffer.subarray(0, length);

@@ -33,7 +33,7 @@ function openOutput(): number {
 
 /** One write per line keeps lines intact in a pipe that other processes write to as well. */
 function writeLine(line: Buffer): void {
-  for (let written = 0; written < line.length; ) {
+  for (let written = 0; written < line.length;) {
     try {
       written += writeSync(output, line, written);
       queue.isOutputWritable = true;
@@ -52,7 +52,7 @@ const queue = new LogQueue();
 const output = openOutput();
 for (;;) {
   const lines = queue.take();
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const end = lines.indexOf('\n', start) + 1 || lines.length;
     writeLine(lines.subarray(start, end));
     queue.release(end - start);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { editDistance, suggestionFor } from '../../../src/server/config/source.ts';
 
@@ -12,9 +12,9 @@ test('counts inserted, deleted, replaced and swapped letters', () => {
   expect(editDistance('kitten', 'sitting')).toBe(3);
 });
 
-test('the distance is symmetric, zero only for equal words, and at most the length of the longer word', () => {
+test('the distance is symmetric, zero only for equal words, and at most the length of the longer word', async () => {
   const word = fc.string({ maxLength: 12, unit: fc.constantFrom('a', 'b', '_') });
-  fc.assert(
+  await fc.assert(
     fc.property(word, word, (a, b) => {
       const distance = editDistance(a, b);
       expect(distance).toBe(editDistance(b, a));

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { logIndex, nodeId, term } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FrameStream } from '../../../src/server/peers/frame-stream.ts';
 import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
@@ -48,9 +48,9 @@ function deliver(sender: ReturnType<typeof endOf>, receiver = endOf()) {
 
 const bytesOf = (frames: PeerFrame[]) => Buffer.concat(frames.map(encodeFrame));
 
-test('bulk frames of any size arrive intact and in order, also if the link is closed right away', () => {
+test('bulk frames of any size arrive intact and in order, also if the link is closed right away', async () => {
   const size = fc.oneof(fc.nat(10_000), fc.nat(600_000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(size, { maxLength: 8 }), fc.boolean(), (sizes, closes) => {
       const sender = endOf();
       const frames = sizes.map(chunkOf);

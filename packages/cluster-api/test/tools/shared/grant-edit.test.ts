@@ -1,5 +1,5 @@
 import { Access } from '@metad/metad-api/internal/access';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Grant, NO_GRANT } from '../../../src/tools/shared/grant.ts';
 import { editGrant, type GrantFlags } from '../../../src/tools/shared/grant-edit.ts';
@@ -76,7 +76,7 @@ function covers(pattern: string, path: string): boolean {
   return pattern.split('/').every((name, at) => at < names.length && (name === '*' || name === names[at]));
 }
 
-test('after any edits, only an exception shows a forbidden path, and nothing is left over', () => {
+test('after any edits, only an exception shows a forbidden path, and nothing is left over', async () => {
   const property = fc.property(fc.array(EDIT, { maxLength: 8 }), (edits) => {
     let grant: Grant = { ...NO_GRANT, rules: [] };
     const forbidden = new Set<string>();
@@ -104,5 +104,5 @@ test('after any edits, only an exception shows a forbidden path, and nothing is 
     const allowing = (grant.rules ?? []).filter(({ mode }) => mode === 1).map(({ path }) => path);
     expect(new Set(forbidsIn({ remove_rule: allowing }))).toEqual(forbidden);
   });
-  fc.assert(property, { numRuns: 1500 });
+  await fc.assert(property, { numRuns: 1500 });
 });

@@ -49,7 +49,7 @@ export class Undo {
   /** Commands that restore the values of one tree, in parts of limited size. A value of a lease is treated as absent. */
   *treeCommands(version: Version, tree: TreeName): Generator<readonly TreeCommand[]> {
     const leased = new Set(tree === 'data' ? this.#leases.replacedBy(version) : []);
-    for (let lastPath = ''; ; ) {
+    for (let lastPath = ''; ;) {
       const created: string[] = [];
       const leaves: Leaf[] = [];
       let bytes = 0;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
@@ -138,7 +138,7 @@ function reportFrom({ records }: Rows, client: string): ContentCommand {
 
 test.for([3, 4, 5, 6, 7, 8])(
   'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
-  (level) => {
+  async (level) => {
     const macs = level < MACS_LEVEL ? [] : MACS;
     const clients = [...CLIENTS, ...macs];
     const property = fc.property(
@@ -223,7 +223,7 @@ test.for([3, 4, 5, 6, 7, 8])(
         for (const open of [copy, db, other, state]) open.close();
       },
     );
-    fc.assert(property, { numRuns: isLong ? 200 : 12 });
+    await fc.assert(property, { numRuns: isLong ? 200 : 12 });
   },
 );
 

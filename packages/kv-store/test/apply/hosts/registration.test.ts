@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { CommandApplier, STATE_LIMITS } from '../../../src/apply/command-applier.ts';
@@ -112,7 +112,7 @@ function tryOut(db: Database.Database, commands: CommandApplier, write: WriteCom
 
 test.for([3, 4])(
   'at level %i, a registration has the rows, preview and access of a write without its shortcuts',
-  (level) => {
+  async (level) => {
     const seen = { planned: 0, refused: 0 };
     const steps = fc.array(step, { minLength: 15, maxLength: 20 });
     const property = fc.property(steps, fc.boolean(), (steps, isTight) => {
@@ -149,7 +149,7 @@ test.for([3, 4])(
       db.close();
       state.close();
     });
-    fc.assert(property, { numRuns: isLong ? 100 : 7 });
+    await fc.assert(property, { numRuns: isLong ? 100 : 7 });
     expect(seen.planned).toBeGreaterThan(10);
     expect(seen.refused).toBeGreaterThan(10);
   },

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
@@ -145,7 +145,7 @@ function play(
 test.for([
   ['ordinary', STATE_LIMITS.large],
   ['very large', { rows: 1, bytes: 1e9, names: 1e9 }],
-] as const)('leases and their values equal a model, with %s deletions', ([, large]) => {
+] as const)('leases and their values equal a model, with %s deletions', async ([, large]) => {
   const run = (steps: Step[]) => {
     const file = join(temporaryDirectory(), 'state.db');
     const state = StateMachine.open(file, { ...STATE_LIMITS, large });
@@ -190,7 +190,7 @@ test.for([
       state.close();
     }
   };
-  fc.assert(fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), run), {
+  await fc.assert(fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), run), {
     numRuns: Number(process.env.LEASE_RUNS ?? (isLong ? 60 : 15)),
   });
 });

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../../src/apply/command-applier.ts';
@@ -135,7 +135,7 @@ const STEP = fc.oneof(
 
 test('a condition on a branch fails exactly if something at or below it has changed', {
   timeout: 600_000,
-}, () => {
+}, async () => {
   const property = fc.property(fc.array(STEP, { minLength: 8, maxLength: 12 }), (steps) => {
     const node = new Node();
     node.apply({ type: 'setFeatureLevel', level: 10 });
@@ -184,7 +184,7 @@ test('a condition on a branch fails exactly if something at or below it has chan
     }
     node.state.close();
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test('below level 10 nothing is recorded, so a condition from that time needs the history', () => {

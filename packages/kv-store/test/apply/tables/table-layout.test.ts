@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
@@ -168,7 +168,7 @@ test('each statement finds its rows in the same way when it verifies their check
   expect(Object.fromEntries(plansAt(ROW_CHECKSUMS_LEVEL))).toMatchObject(Object.fromEntries(plain));
 });
 
-test('both layouts, and a state that is converted on the way, give the same results and rows', () => {
+test('both layouts, and a state that is converted on the way, give the same results and rows', async () => {
   const anyUndo = fc.tuple(fc.nat(3), fc.boolean());
   const steps = fc.array(fc.oneof({ arbitrary: anyWrite, weight: 3 }, anyUndo), {
     minLength: 30,
@@ -191,7 +191,7 @@ test('both layouts, and a state that is converted on the way, give the same resu
     for (const { state } of nodes) state.close();
     for (const other of others) expect(other).toEqual(first);
   });
-  fc.assert(property, { numRuns: isLong ? 100 : 8 });
+  await fc.assert(property, { numRuns: isLong ? 100 : 8 });
 });
 
 test.for([1, 2] as const)('a state of format %i is converted', (format) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import type { ContentCommand } from '../../../src/commands/command.ts';
@@ -12,8 +12,8 @@ function openState() {
   return { state, reader, apply, shown };
 }
 
-test('any commands have the same result as in a simple model: values, leaves, changes and version', () => {
-  fc.assert(
+test('any commands have the same result as in a simple model: values, leaves, changes and version', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { minLength: 1, maxLength: 15 }), anyPath, (commands, path) => {
       const { state, reader } = openState();
       const naive = new NaiveState();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../../src/apply/command-applier.ts';
@@ -296,7 +296,7 @@ test('a large change makes the same rows in a worker thread', async () => {
   const expected = here.state.apply(entries);
   const there = openWith(large);
   const results: WriteResult[] = [];
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const quick = there.state.applyUpToLarge(entries.slice(at));
     results.push(...quick.results);
     at += quick.results.length;
@@ -361,9 +361,9 @@ test.each([
     'with a small budget',
     { large: { rows: 1, bytes: 1e9, names: 1e9 }, kept: { maxVersions: 3, purgedRows: 1 } },
   ],
-])('an undo restores the old values, and changes nothing else: %s', (_, limits) => {
+])('an undo restores the old values, and changes nothing else: %s', async (_, limits) => {
   const undone = { applied: 0, refused: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(nearWrite, nearUndo), { minLength: 2, maxLength: 20 }), (steps) => {
       const { state, file } = openWith(limits);
       const reader = StateDatabase.open(file);

@@ -150,7 +150,7 @@ export class PatchReader {
   }
 
   async #drain(first: QueuedJob[]): Promise<void> {
-    for (let jobs = first; jobs.length > 0; ) {
+    for (let jobs = first; jobs.length > 0;) {
       const next: QueuedJob[] = [];
       this.#queue = next;
       await this.#buildLater(jobs, this.#parts.replica.state).catch((error: unknown) => {

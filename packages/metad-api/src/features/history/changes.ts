@@ -61,7 +61,7 @@ export function* entriesAfter(view: StateView, from: Version): Generator<History
  * them. Reads one entry at a time, as a single one may be very large.
  */
 export function* entriesDownFrom(view: StateView, newest: Version): Generator<HistoryEntry, void, undefined> {
-  for (let before = newest; ; ) {
+  for (let before = newest; ;) {
     const page = { before, limit: 1 };
     const entry = view.history(page)[0] ?? view.undoableBeforeHistory(page)[0];
     if (entry === undefined) return;

@@ -14,7 +14,7 @@ export function* findEarlierFile(
   { owner, name, sha256 }: Readonly<Record<'owner' | 'name' | 'sha256', string>>,
 ): Steps<Checked<Buffer | undefined>> {
   const meter = new StepMeter();
-  for (let before: Version | null = null; ; ) {
+  for (let before: Version | null = null; ;) {
     const [entry]: HistoryEntry[] = view.history({ before, limit: 1 });
     if (entry === undefined) return ok(undefined);
     let characters = 0;

@@ -129,7 +129,7 @@ export class ForeignProfiles {
   }
 
   *#pagesOf(list: (registry: RegistryView, range: RecordPage) => string[]): Generator<string[]> {
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page: string[] = this.#feed.read((view) =>
         list(view.registry(), { after, limit: NAMES_PER_STEP }),
       );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Budget, type BudgetAccount, budgetAccountAt, type Share } from '../../../src/core/http/budget.ts';
 
@@ -47,13 +47,13 @@ describe('a budget', () => {
     expect(budgetAccountAt('::ffff:10.0.0.1')).toEqual(budgetAccountAt('10.0.0.1'));
   });
 
-  test('is never exceeded, and is free again when everything is given back', () => {
+  test('is never exceeded, and is free again when everything is given back', async () => {
     const account = fc.record({
       name: fc.constantFrom('a', 'b', 'c'),
       rank: fc.constantFrom('proxy', 'client', 'stranger'),
     });
     const step = fc.record({ account, amount: fc.integer({ min: 1, max: 4 }), gives: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.nat(12), (steps, limit) => {
         const budget = new Budget({ things: 'things', limit });
         const taken: [Share, number][] = [];

@@ -1,13 +1,13 @@
 import { version } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { etagOf, readEtags } from '../../../src/core/http/etag.ts';
 
 const FORMATS = ['text', 'json', 'yaml'] as const;
 
-test('an ETag is read back, weak or strong, alone or in a list', () => {
+test('an ETag is read back, weak or strong, alone or in a list', async () => {
   const tag = fc.record({ version: fc.nat().map(version), format: fc.constantFrom(...FORMATS) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(tag, fc.boolean()), { minLength: 1 }), (given) => {
       const header = given.map(([{ version, format }, weak]) => (weak ? 'W/' : '') + etagOf(version, format));
       expect(readEtags(header.join(', '))).toEqual({ type: 'tags', tags: given.map(([one]) => one) });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BoundedCache } from '../../../src/core/bounded-cache.ts';
 import { canonicalAddress, createClientIp } from '../../../src/core/http/ip-address.ts';
@@ -144,12 +144,12 @@ test('a long header is read, but not cached', () => {
   expect(keys()).toEqual([headerOf(256)]);
 });
 
-test('an IPv4 address is classified alike with and without the general parser', () => {
+test('an IPv4 address is classified alike with and without the general parser', async () => {
   const clientIp = createClientIp({ xff: true, trustedProxies: ['127.0.0.1', '10.0.9.7/28', '255.0.0.0/9'] });
   const octet = fc.constantFrom(...'0 9 10 15 16 127 128 255 256 00 01 1000 x -1 '.split(' '));
   const start = fc.constantFrom('10.0.9', '255.127.0', '255.128.0', '::ffff:10.0.9', '10.0', '1.2.3.4');
   const address = fc.tuple(fc.oneof(start, fc.array(octet, { maxLength: 4 }).map(String)), octet);
-  fc.assert(
+  await fc.assert(
     fc.property(address, (parts) => {
       const text = parts.join('.').replaceAll(',', '.');
       expect(clientIp('127.0.0.1', text)).toBe(clientIp('127.0.0.1', ` ${text}`));

@@ -174,7 +174,7 @@ describe('an answer', () => {
     const ahead = ['GET /small', 'GET /large', 'HEAD /large', 'GET /empty', 'GET /none', 'GET /large'];
     const socket = connect(port, '127.0.0.1');
     const received: Buffer[] = [];
-    socket.on('data', (chunk) => received.push(chunk));
+    socket.on('data', (chunk: Buffer) => received.push(chunk));
     const ended = new Promise((resolve) => socket.on('close', resolve));
     const requests = ahead.map((line, i) => {
       const last = i === ahead.length - 1 ? 'Connection: close\r\n' : '';

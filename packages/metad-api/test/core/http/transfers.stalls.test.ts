@@ -34,7 +34,7 @@ async function stallHttp2({ apps }: TestNode) {
   const [connected, { port }] = [once(server, 'connection'), server.address() as AddressInfo];
   const session = http2.connect(`http://127.0.0.1:${port}`).on('error', () => undefined);
   const [socket] = await connected;
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: http2.ServerHttp2Stream, headers: http2.IncomingHttpHeaders) => {
     const request = { stream, headers, socket, port: { isDraining: false } };
     const exchange = new StreamExchange(request, apps.claimants.ofRequest);
     apps.metadata(Object.assign(exchange, { gatewayKey: undefined }), exchange);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type EndTurn, WriteQueue } from '../../../src/core/http/write-queue.ts';
 
@@ -70,7 +70,7 @@ test('no sequence of events exceeds the capacity, or leaks a part of it', async 
     fc.constantFrom('enter', 'enter', 'end', 'disconnect', 'expire'),
     fc.integer({ min: 11, max: 200 }),
   );
-  const property = fc.asyncProperty(fc.array(event, { size: 'medium' }), async (events) => {
+  const property = fc.property(fc.array(event, { size: 'medium' }), async (events) => {
     const { enter, expireOldest, timers } = open();
     const writes: ReturnType<typeof enter>[] = [];
     const running = () => writes.filter(({ state }) => state === 'running');

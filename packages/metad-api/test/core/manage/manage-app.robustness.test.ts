@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TestNode } from '../../support/test-node.ts';
 
@@ -135,7 +135,7 @@ test('every request gets an answer, and no request causes an internal error', as
   const seen = new Set<number>();
   try {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom('GET', 'HEAD', 'POST', 'PUT', 'DELETE'),
         asked,
         path,

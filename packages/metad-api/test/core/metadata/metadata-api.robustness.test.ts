@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { TestNode, versionOf } from '../../support/test-node.ts';
@@ -94,7 +94,7 @@ test('random requests always get a valid answer, and never cause an internal err
   const ticking = setInterval(() => node.clock.advance(1000), 1);
   try {
     await fc.assert(
-      fc.asyncProperty(method, target, header, header, async (verb, path, accept, value) => {
+      fc.property(method, target, header, header, async (verb, path, accept, value) => {
         const headers = { accept, 'x-forwarded-for': value, 'x-metad-version': value };
         const response = await node.metadata(path, { method: verb, headers });
         expect(STATUSES).toContain(response.status);
@@ -104,7 +104,7 @@ test('random requests always get a valid answer, and never cause an internal err
       { numRuns: isLong ? 6000 : 375 },
     );
     await fc.assert(
-      fc.asyncProperty(method, resource, target, header, json, async (verb, prefix, path, value, body) => {
+      fc.property(method, resource, target, header, json, async (verb, prefix, path, value, body) => {
         const hasBody = verb !== 'GET' && verb !== 'HEAD';
         const origin = value.length % 5 === 0 ? { origin: value } : {};
         const headers = { accept: value, host: value, 'x-metad-version': value, ...origin };

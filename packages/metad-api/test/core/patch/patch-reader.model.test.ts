@@ -1,6 +1,6 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { mergePatch } from '../../../../../test/harness/merge-patch.ts';
 import { isLong } from '../../../../../test/runner/effort.ts';
@@ -44,7 +44,7 @@ test.for([...PATCH_WORLDS, ...WORLDS])(
     const buffers = useSmallBuffers();
     stopSchedulerClock();
     await fc.assert(
-      fc.asyncProperty(world.start, stepsIn(world), async (start, steps) => {
+      fc.property(world.start, stepsIn(world), async (start, steps) => {
         buffers.next();
         const run = new Run(world, totals);
         try {

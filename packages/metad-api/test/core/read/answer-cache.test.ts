@@ -1,6 +1,6 @@
 import { type ContentCommand, version, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import type { Form } from '../../../src/core/http/negotiate.ts';
@@ -89,7 +89,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
     sweeps: fc.constantFrom(0, 0, 1, 3),
   });
   const counts = { hit: 0, miss: 0 };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     world.start,
     fc.array(step, { minLength: 8, maxLength: 12 }),
     fc.subarray([...FORMS], { minLength: 1, maxLength: 2 }),

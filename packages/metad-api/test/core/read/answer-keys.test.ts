@@ -1,5 +1,5 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answerKey } from '../../../src/core/read/answer-keys.ts';
 import { Access } from '../../../src/core/view/access.ts';
@@ -44,12 +44,12 @@ function entitlementOf(rules: readonly AccessRule[] | null, mapped: readonly Lea
   return { id: entitlements, access, mapping: read, hasRules: rules !== null };
 }
 
-test('reads with equal keys have equal answers, whichever client sends them', () => {
+test('reads with equal keys have equal answers, whichever client sends them', async () => {
   const replica = new InProcessReplica();
   const leaves = fc.array(fc.tuple(leafPath, fc.string({ maxLength: 3 })), { maxLength: 12 });
   const clients = fc.array(client, { minLength: 2, maxLength: 5 });
   let shared = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       leaves,
       clients,

@@ -1,6 +1,6 @@
 import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import type { Form } from '../../../src/core/http/negotiate.ts';
@@ -107,13 +107,17 @@ const setKey = fc.tuple(someClients, key, fc.oneof(target, target, layers)).map(
 );
 /** All clients get the same base, and each gets rules of its own. */
 const setRules = fc
-  .tuple(someClients, fc.constantFrom(...BASE_RULES), fc.infiniteStream(fc.array(rule, { maxLength: 2 })))
+  .tuple(
+    someClients,
+    fc.constantFrom(...BASE_RULES),
+    fc.iterator(fc.array(rule, { maxLength: 2 }), { minLength: Infinity }),
+  )
   .map(
     ([clients, base, own]): ContentCommand => ({
       type: 'setRules',
       rules: clients.map((client) => [
         client,
-        [...new Map([...base, ...own.next().value].map((one) => [one.path, one])).values()],
+        [...new Map([...base, ...(own.next().value ?? [])].map((one) => [one.path, one])).values()],
       ]),
     }),
   );
@@ -170,7 +174,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
   onTestFinished(() => void vi.restoreAllMocks());
   const buffers = useSmallBuffers();
   const counts = { runs: 0, longReads: 0, overtaken: 0, updates: 0 };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.record({
       padding: fc.constantFrom(100, 300, 700),
       grants: fc.tuple(setKey, setKey, setKey, setRules, setRules),

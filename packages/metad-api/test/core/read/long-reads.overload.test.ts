@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LongRead } from '../../../src/core/read/long-read.ts';
 import { scheduler } from '../../../src/core/scheduler.ts';
@@ -68,12 +68,12 @@ async function untilDone<T>(node: TestNode, promises: readonly Promise<T>[], onT
 }
 
 test('under any overload, every impatient client succeeds, and little work is lost', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom(
       { path: '/self/big', values: 400, clients: CLIENTS },
       { path: '/self/huge', values: 2400, clients: 24 },
     ),
-    fc.infiniteStream(fc.nat(2000)),
+    fc.iterator(fc.nat(2000), { minLength: Infinity }),
     async ({ path, values, clients }, delays) => {
       const { node } = slowNode(0.5);
       const timers = new Set<readonly [at: number, run: () => void]>();
@@ -82,7 +82,7 @@ test('under any overload, every impatient client succeeds, and little work is lo
       const statuses: number[] = [];
       const start = node.clock.now();
       const read = async (n: number) => {
-        await sleep(delays.next().value);
+        await sleep(delays.next().value ?? 0);
         for (;;) {
           const gone = new AbortController();
           after(GIVE_UP_MS, () => gone.abort());

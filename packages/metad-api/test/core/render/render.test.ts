@@ -1,5 +1,5 @@
 import type { Leaf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import type { Form } from '../../../src/core/http/negotiate.ts';
@@ -129,7 +129,7 @@ describe('yaml', () => {
     }
   });
 
-  test('YAML 1.1 and 1.2 parsers read back any text unchanged', () => {
+  test('YAML 1.1 and 1.2 parsers read back any text unchanged', async () => {
     const names = fc
       .string({ minLength: 1, maxLength: 6, unit: 'grapheme' })
       .filter((name) => !name.includes('/') && name !== '__proto__');
@@ -138,7 +138,7 @@ describe('yaml', () => {
       selector: ([path]) => path.split('/')[1],
       maxLength: 5,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(leaves, (all) => {
         const sorted = all
           .map(([path, value]): Leaf => [path, value.toWellFormed()])
@@ -211,8 +211,8 @@ test('rules in all formats', () => {
   ]);
 });
 
-test('compareUtf8 compares UTF-8 bytes', () => {
-  fc.assert(
+test('compareUtf8 compares UTF-8 bytes', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary' }), (a, b) => {
       const order = Buffer.compare(Buffer.from(a), Buffer.from(b));
       expect(Math.sign(compareUtf8(a, b))).toBe(order);

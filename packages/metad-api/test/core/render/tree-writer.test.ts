@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { isLong } from '../../../../../test/runner/effort.ts';
@@ -82,8 +82,8 @@ function write(model: Model | string, space: string): string {
   return fields.length === 0 ? '{}' : `{${fields.join(',')}${line}}`;
 }
 
-test('json: the fields of each object are sorted by name', () => {
-  fc.assert(
+test('json: the fields of each object are sorted by name', async () => {
+  await fc.assert(
     fc.property(tree, (found) => {
       expect(renderWhole(found, COMPACT)).toBe(write(modelOf(found), ''));
       expect(renderWhole(found, PRETTY)).toBe(write(modelOf(found), '\n'));
@@ -92,8 +92,8 @@ test('json: the fields of each object are sorted by name', () => {
   );
 });
 
-test('yaml: the same document in the same order', () => {
-  fc.assert(
+test('yaml: the same document in the same order', async () => {
+  await fc.assert(
     fc.property(tree, (found) => {
       const read = parseYaml(renderWhole(found, YAML), { mapAsMap: true });
       expect(JSON.stringify(plain(read))).toBe(JSON.stringify(plain(modelOf(found), true)));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { dataTree } from '../../../src/core/manage/commands/data-tree.ts';
 import { mappingTree } from '../../../src/core/manage/commands/mapping-tree.ts';
@@ -13,7 +13,7 @@ const parseLarge = (text: string) => finish(parseInSteps(' '.repeat(MAX_STEP_CHA
 const shown = (parsed: ReturnType<typeof parseJson>) =>
   parsed.type === 'ok' ? JSON.stringify(parsed.value) : parsed.problem.reason;
 
-test('a large body is read like a small one, valid or not', () => {
+test('a large body is read like a small one, valid or not', async () => {
   const pieces = [
     ...'[]{},:"\\ \n\0\u00a0-',
     '"a"',
@@ -42,7 +42,7 @@ test('a large body is read like a small one, valid or not', () => {
     '[]]',
     '',
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => void expect(shown(parseLarge(text))).toBe(shown(parseJson(text)))),
     { numRuns: 1500, examples: examples.map((text): [string] => [text]) },
   );

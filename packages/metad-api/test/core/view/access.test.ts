@@ -1,5 +1,5 @@
 import type { AccessRule } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Access } from '../../../src/core/view/access.ts';
 
@@ -38,8 +38,8 @@ const isBelow = (path: string, ancestor: string): boolean =>
   ancestor === '/' || path === ancestor || path.startsWith(`${ancestor}/`);
 
 describe('the winning rule', () => {
-  test('agrees with a naive model, for any rules and paths', () => {
-    fc.assert(
+  test('agrees with a naive model, for any rules and paths', async () => {
+    await fc.assert(
       fc.property(ruleLists, paths, (rules, path) => {
         const expected = naive(rules, path);
         const access = Access.ofRules(rules);
@@ -52,7 +52,7 @@ describe('the winning rule', () => {
     );
   });
 
-  test('is the same for one path as in a walk of the tree, with profiles and names that begin alike', () => {
+  test('is the same for one path as in a walk of the tree, with profiles and names that begin alike', async () => {
     const pathsOf = (...names: string[]) =>
       fc.array(fc.constantFrom(...names), { maxLength: 4 }).map((segments) => `/${segments.join('/')}`);
     const anyPath = pathsOf('a', 'ab', 'b', '*');
@@ -61,7 +61,7 @@ describe('the winning rule', () => {
       anyPath.filter((path) => path !== '/'),
       { maxLength: 2 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(rules, profiles, anyPath, (rules, profiles, path) => {
         const access = Access.ofRules(rules, profiles);
         expect(access.decidingRule(path)).toBe(access.match(path).rule);
@@ -81,8 +81,8 @@ describe('the winning rule', () => {
     }
   });
 
-  test('does not depend on the order of the list', () => {
-    fc.assert(
+  test('does not depend on the order of the list', async () => {
+    await fc.assert(
       fc.property(ruleLists, paths, (rules, path) => {
         expect(Access.ofRules([...rules].reverse()).allows(path)).toBe(Access.ofRules(rules).allows(path));
       }),
@@ -103,8 +103,8 @@ describe('the winning rule', () => {
 });
 
 describe('results for whole subtrees', () => {
-  test('allowsAllBelow is right for every path in the subtree', () => {
-    fc.assert(
+  test('allowsAllBelow is right for every path in the subtree', async () => {
+    await fc.assert(
       fc.property(ruleLists, paths, fc.array(paths), (rules, top, leaves) => {
         const access = Access.ofRules(rules);
         const common = access.allowsAllBelow(top);
@@ -116,8 +116,8 @@ describe('results for whole subtrees', () => {
     );
   });
 
-  test('every readable leaf is at or below a search path, and all search paths are below the requested path', () => {
-    fc.assert(
+  test('every readable leaf is at or below a search path, and all search paths are below the requested path', async () => {
+    await fc.assert(
       fc.property(ruleLists, paths, fc.array(paths), (rules, top, leaves) => {
         const access = Access.ofRules(rules);
         const searched = access.searchPaths(top);

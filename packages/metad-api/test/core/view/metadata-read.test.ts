@@ -1,5 +1,5 @@
 import type { AccessRule, Command, Leaf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { Access } from '../../../src/core/view/access.ts';
 import type { Entitlement } from '../../../src/core/view/entitlements.ts';
@@ -17,10 +17,10 @@ const rules: fc.Arbitrary<AccessRule[]> = fc.uniqueArray(
   { selector: (rule) => rule.path, maxLength: 6 },
 );
 
-test('a read returns exactly the readable leaves, in order', () => {
+test('a read returns exactly the readable leaves, in order', async () => {
   const replica = new InProcessReplica();
   onTestFinished(() => replica.close());
-  fc.assert(
+  await fc.assert(
     fc.property(
       // Enough leaves for more than one page.
       fc.array(fc.tuple(path, fc.string()), { maxLength: 60, size: 'max' }),

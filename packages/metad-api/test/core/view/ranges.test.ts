@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import ipaddr from 'ipaddr.js';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
@@ -20,11 +20,11 @@ const address = fc.oneof(
 );
 const network = fc.constantFrom('', '@red');
 
-test('a client gets the longest range of its own network', () => {
+test('a client gets the longest range of its own network', async () => {
   const { replica } = ManagePort.open().node;
   const set = (names: string[], grant: { mapping: []; rules: [] } | null) =>
     replica.applyAll([writeOf(names.map((name) => ({ type: 'setRange', name, grant })))]);
-  fc.assert(
+  await fc.assert(
     fc.property(
       address,
       network,

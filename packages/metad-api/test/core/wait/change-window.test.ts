@@ -1,6 +1,6 @@
 import { version } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ChangeWindow, type NamedChange } from '../../../src/core/wait/change-window.ts';
 
@@ -54,9 +54,9 @@ test('a reset removes all earlier changes', () => {
   expect(versionsAfter(window, 0)).toEqual([]);
 });
 
-test('agrees with a complete list of changes for all covered versions', () => {
+test('agrees with a complete list of changes for all covered versions', async () => {
   const steps = fc.array(fc.nat({ max: 3 }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 10 }), (increments, maxWindowChanges) => {
       const window = new ChangeWindow(version(0), { maxWindowChanges, maxWindowBytes: 1_000_000 });
       const all: number[] = [];
@@ -79,7 +79,7 @@ test('agrees with a complete list of changes for all covered versions', () => {
 const PATHS = ['/a', '/a/b', '/a/b/c', '/d', '/d/e'];
 const HOSTS = ['h1', 'h2'];
 
-test('the index of latest changes agrees with the changes in the window', () => {
+test('the index of latest changes agrees with the changes in the window', async () => {
   const change = fc.oneof(
     fc.record({
       type: fc.constant('data' as const),
@@ -92,7 +92,7 @@ test('the index of latest changes agrees with the changes in the window', () => 
     }),
   );
   const steps = fc.array(fc.tuple(change, fc.nat({ max: 1 })), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 8 }), (changes, maxWindowChanges) => {
       const window = new ChangeWindow(version(0), { maxWindowChanges, maxWindowBytes: 1_000_000 });
       let at = 1;

@@ -1,6 +1,6 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
@@ -79,7 +79,7 @@ test.for(WORLDS)(
   '$name: a wait ends if, and only if, the view of its client differs from what it has seen',
   async (world) => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         world.start,
         stepsIn(world),
         fc.constantFrom(...world.queries),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { finish } from '../../../src/core/steps.ts';
@@ -124,7 +124,7 @@ test.for(FILES)('each value of %s (%#) may be a secret', ([name, template]) => {
   expect(messages).toBeGreaterThan(0);
 });
 
-test('secrets with any punctuation, in sound and in damaged files', () => {
+test('secrets with any punctuation, in sound and in damaged files', async () => {
   const sign = fc.constantFrom(...SIGNS);
   const secrets = fc.tuple(sign, sign, sign).map(([a, b, c]) => a + SECRET + b + SECRET + c);
   const places = fc.array(fc.nat(), { minLength: 1, maxLength: 4 });
@@ -132,7 +132,7 @@ test('secrets with any punctuation, in sound and in damaged files', () => {
     fc.tuple(fc.nat(), fc.constantFrom('', ' ', '\n', '\t', '"', '[', '{', '\n---\n')),
     { freq: 2 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...FILES),
       secrets,

@@ -1,5 +1,5 @@
 import type { AccessRule, Command, Leaf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { finish } from '../../../src/core/steps.ts';
@@ -48,11 +48,11 @@ function entitlementOf(rules: readonly AccessRule[] | null, mapped: readonly Lea
   return { id: 1, access, mapping, hasRules: rules !== null };
 }
 
-test('the leaves explained as visible are exactly those of a read', () => {
+test('the leaves explained as visible are exactly those of a read', async () => {
   const replica = new InProcessReplica();
   onTestFinished(() => replica.close());
   const leaves = fc.array(fc.tuple(leafPath, fc.string({ maxLength: 3 })), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(leaves, fc.option(ruleList), mappingLeaves, asked, (stored, rules, mapped, at) => {
       const everything = stored.map(([leaf, value]): Leaf => [leaf, value.toWellFormed()]);
       const command: Command = { type: 'replace', tree: 'data', path: '/', leaves: everything };

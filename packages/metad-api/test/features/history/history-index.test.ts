@@ -28,7 +28,7 @@ test.for<[string, (page: Page) => string | null]>([
   const entries = vi.spyOn(StateView.prototype, 'history');
   onTestFinished(() => entries.mockRestore());
   const paged: unknown[] = [];
-  for (let query: string | null = first.includes('FROM') ? 'FROM' : ''; query !== null; ) {
+  for (let query: string | null = first.includes('FROM') ? 'FROM' : ''; query !== null;) {
     const page: Page = await read(
       `${first.replace('FROM', '')}&limit=10&${query.replace('FROM', `from=${from}`)}`,
     );

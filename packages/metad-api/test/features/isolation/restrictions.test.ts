@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import type { SessionMode as StoredMode } from '@metad/kv-store/internal';
 import { type BOOT_FILES, type Grant, narrowest } from '@metad/kv-store/internal/host-model';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { BootFile, Grant as ClientGrant, SessionMode } from '../../../src/client/index.ts';
 import { accessOf } from '../../../src/features/isolation/host-visibility.ts';
@@ -36,15 +36,15 @@ function readable(one: Grant): string[] {
   return LEAVES.filter((leaf) => access.allows(leaf));
 }
 
-test('the narrowest grant shows nothing that one of the grants hides', () => {
+test('the narrowest grant shows nothing that one of the grants hides', async () => {
   const property = fc.property(fc.array(grant, { minLength: 1, maxLength: 3 }), (grants) => {
     for (const one of grants)
       expect(readable(one)).toEqual(expect.arrayContaining(readable(narrowest(grants))));
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
-test('the removal of a forbidding rule is reported exactly if something becomes readable', () => {
+test('the removal of a forbidding rule is reported exactly if something becomes readable', async () => {
   const property = fc.property(rules, pathOf('a', 'b', '*'), (list, path) => {
     const after = { mapping: [], rules: list.filter((rule) => rule.path !== path) };
     const before = { mapping: [], rules: [...after.rules, { path, mode: 0 } as const] };
@@ -52,7 +52,7 @@ test('the removal of a forbidding rule is reported exactly if something becomes 
       readable(after).length > readable(before).length ? path : null,
     );
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test('the grant of a next address is checked like a mapping, and needs admin for a host with an identity', async () => {

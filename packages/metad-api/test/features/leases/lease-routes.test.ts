@@ -159,7 +159,7 @@ test('pages list each lease at and below a path once', async () => {
   const port = ManagePort.open(LEASES_LEVEL);
   for (const name of ['/a/c', '/a-b', '/a', '/a/b', '/b']) await acquire(port, name);
   const names: string[] = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page: { leases: Lease[]; cursor: string | null } = await port.get(
       `/v1/leases/a?limit=1&cursor=${cursor}`,
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Assignments } from '../../../src/features/records/assignments.ts';
 import { accessOf } from '../../../src/features/records/gateway-access.ts';
@@ -8,11 +8,11 @@ const KEY = { fingerprint: '', name: 'hv', networks: [], createdAt: 0, expiresAt
 const textOf = (letters: string) =>
   fc.string({ unit: fc.constantFrom(...letters), minLength: 1, maxLength: 6 });
 
-test('a pattern matches like a regular expression', () => {
+test('a pattern matches like a regular expression', async () => {
   const agrees = (pattern: string, bridge: string) =>
     accessOf({ ...KEY, managedBridges: [pattern] }, NONE).manages(bridge) ===
     new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(bridge);
-  fc.assert(fc.property(textOf('ab*'), textOf('ab'), agrees), { numRuns: 3000, seed: 1 });
+  await fc.assert(fc.property(textOf('ab*'), textOf('ab'), agrees), { numRuns: 3000, seed: 1 });
 });
 
 test('patterns with many stars are cheap', () => {

@@ -39,7 +39,7 @@ test('pages list each hidden value above, at and below a path once', async () =>
   );
   for (const limit of [1, 300, 1000]) {
     const found: string[] = [];
-    for (let query = ''; ; ) {
+    for (let query = ''; ;) {
       const { values, cursor } = await get(`/v1/hidden/r/key?limit=${limit}${query}`);
       found.push(...Object.keys(values));
       if (cursor === null) break;

@@ -1,5 +1,5 @@
 import type { Leaf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { finish, MAX_STEP_LEAVES } from '../../../src/core/steps.ts';
 import { MAX_PAGE_STEPS, readNames, search } from '../../../src/features/search/data-search.ts';
@@ -23,7 +23,7 @@ test('pages of names have each name of the tree once, in the order of the leaves
   const name = fc.constantFrom('a', 'a-b', 'a0', 'b', 'ц', '\u{10ffff}', '\u{10ffff}a');
   const paths = fc.array(fc.array(name, { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 12 });
   const prefixes = fc.constantFrom('', 'a', 'a-', 'c');
-  const property = fc.asyncProperty(
+  const property = fc.property(
     paths,
     prefixes,
     fc.integer({ min: 1, max: 3 }),

@@ -353,7 +353,7 @@ export class ChannelReplica implements Replica {
     });
   }
 
-  #post(message: ToConsensus, moved?: readonly ArrayBuffer[]): void {
+  #post(message: ToConsensus, moved: ArrayBuffer[] = []): void {
     this.#channel.postMessage(message, moved);
   }
 }

@@ -1,4 +1,6 @@
 import { availableParallelism, loadavg } from 'node:os';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRoute } from '@hono/zod-openapi';
 import type { NodeDiagnostics, ThreadDiagnostics } from '@metad/metad-api/client';
@@ -92,7 +94,7 @@ async function diagnose(replica: ChannelReplica, durationMs: number, signal: Abo
   ]);
   const fromConsensus =
     result !== null && 'body' in result
-      ? JSON.parse(await new Blob([result.body].flat()).text())
+      ? JSON.parse(await text(Readable.from(result.body)))
       : { settings: null, consensus: null };
   return jsonAnswer({ Ok: { id: replica.status().id, process: facts, http, ...fromConsensus } });
 }

@@ -4,7 +4,8 @@ import type { PackedOutcomes, ToHttp } from './messages.ts';
 import { type PackedBatch, packChange } from './packing.ts';
 
 interface Channel {
-  postMessage(message: ToHttp, transferred?: readonly ReadableStream[]): void;
+  postMessage(message: ToHttp): void;
+  postMessage(message: ToHttp, transferred: ReadableStream[]): void;
 }
 
 /**
@@ -26,10 +27,7 @@ export class Outbox {
   }
 
   /** `transferred` lists the streams in the message, which only the other thread can read from now on. */
-  post(
-    message: Exclude<ToHttp, { type: 'applied' | 'outcomes' }>,
-    transferred: readonly ReadableStream[] = [],
-  ): void {
+  post(message: Exclude<ToHttp, { type: 'applied' | 'outcomes' }>, transferred: ReadableStream[] = []): void {
     this.#flush();
     this.#channel.postMessage(message, transferred);
   }

@@ -20,7 +20,7 @@ export function packChange(change: Change, into: (string | number)[]): void {
 
 export function unpackBatch(batch: PackedBatch): AppliedBatch {
   const changes: Change[] = [];
-  for (let at = 0; at < batch.changes.length; ) {
+  for (let at = 0; at < batch.changes.length;) {
     const count = Number(batch.changes[at + HEAD - 1]);
     changes.push(changeOf(batch.changes, at, count));
     at += HEAD + count;

@@ -128,7 +128,7 @@ export class MovedMembers {
     if (this.#isAsking) return;
     this.#isAsking = true;
     const addresses = this.#addresses;
-    for (let logged = ''; addresses.pending.size > 0 && !node.isStopped; ) {
+    for (let logged = ''; addresses.pending.size > 0 && !node.isStopped;) {
       const { term, membership } = node.status();
       const basedOn = { term, index: membership.logId.index };
       const outcome = await router.execute({ type: 'moveMembers', addresses: addresses.pending, basedOn });

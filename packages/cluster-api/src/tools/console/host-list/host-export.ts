@@ -41,7 +41,7 @@ export async function exportHosts(
 ): Promise<string> {
   const { sort, descending, natural, ...options } = hostListOptions(filter);
   const rows = [];
-  for (let cursor: string | null = null; ; ) {
+  for (let cursor: string | null = null; ;) {
     const page = await client.fleet.roster({
       ...options,
       cursor,

@@ -11,7 +11,7 @@ const MAX_PAUSE_MS = 250;
  */
 export async function retryOutdated<T>(attempt: (mayHaveApplied: boolean) => Promise<T>): Promise<T> {
   let deadline: number | undefined;
-  for (let mayHaveApplied = false; ; ) {
+  for (let mayHaveApplied = false; ;) {
     try {
       return await attempt(mayHaveApplied);
     } catch (error) {

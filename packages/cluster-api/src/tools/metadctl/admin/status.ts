@@ -173,7 +173,7 @@ function explaining(find: FindWaitReason): (view: EndpointsView) => string | nul
 async function watchStatus(session: ManageSession, format: (view: EndpointsView) => string): Promise<void> {
   const { signal, output, print } = session;
   const clear = process.stdout.isTTY && output === 'table' ? CLEAR_SCREEN : '';
-  for (let last = ''; ; ) {
+  for (let last = ''; ;) {
     try {
       const view = withHiddenStatuses(await readEndpoints(session));
       const text = [format(view), findProblem(view) ?? []].flat().join('\n');

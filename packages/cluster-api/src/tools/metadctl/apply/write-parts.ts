@@ -31,7 +31,7 @@ export async function writeParts(
   let remaining = approved.parts;
   let nextSending: Promise<Outcome> | undefined;
   try {
-    for (let attempts = 0; remaining[0] !== undefined; ) {
+    for (let attempts = 0; remaining[0] !== undefined;) {
       show(results.length, results.length + remaining.length);
       const wasSentEarly = nextSending !== undefined;
       const sending = nextSending ?? outcomeOf(remaining[0].send(version));

@@ -72,7 +72,7 @@ export class EtcdClient {
     // "0" is the character after "/".
     const [from, to] = path === ROOT ? ['/', '0'] : [`${path}/`, `${path}0`];
     let limit = PAGE_KEYS.first;
-    for (let start: Buffer | null = Buffer.from(from); start !== null; ) {
+    for (let start: Buffer | null = Buffer.from(from); start !== null;) {
       const { kvs, more } = await this.#page(start, Buffer.from(to), limit, from);
       const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
       limit = Math.min(Math.ceil((PAGE_BYTES * kvs.length) / bytes), PAGE_KEYS.max);

@@ -1,9 +1,9 @@
 import { Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SocketTable } from '../../../../src/server/api/ports/socket-table.ts';
 
-test('a table of sockets acts like a Map', () => {
+test('a table of sockets acts like a Map', async () => {
   const step = fc.record({ which: fc.nat(5), value: fc.option(fc.nat()) });
   const property = fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
     const sockets = Array.from({ length: 6 }, () => new Socket());
@@ -15,5 +15,5 @@ test('a table of sockets acts like a Map', () => {
       expect(table.entries().map(([one, found]) => map.get(one) === found)).toEqual([...map].map(() => true));
     }
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });

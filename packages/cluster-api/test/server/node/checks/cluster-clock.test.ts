@@ -1,5 +1,5 @@
 import { nodeId } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ClusterClock } from '../../../../src/server/node/checks/cluster-clock.ts';
 
@@ -132,9 +132,9 @@ describe('three connected voters, one with a wrong clock', () => {
     fc.record({ type: fc.constant('slowNetwork' as const), roundTripMs: fc.nat(400) }),
   );
 
-  test('the time in the state is wrong by one second at most, whichever node leads and whichever clock is wrong', () => {
+  test('the time in the state is wrong by one second at most, whichever node leads and whichever clock is wrong', async () => {
     const errors = fc.tuple(...[1, 2, 3].map(() => fc.integer({ min: -100, max: 100 })));
-    fc.assert(
+    await fc.assert(
       fc.property(errors, fc.array(action, { maxLength: 60 }), (small, actions) => {
         const world = new World(...small);
         for (const act of actions) {
@@ -256,10 +256,10 @@ test('the time follows when all clocks are set forward together', () => {
   expect(Math.abs(world.write(1))).toBeLessThan(10);
 });
 
-test('the time is right soon after any wrong clocks are corrected, also after a restart', () => {
+test('the time is right soon after any wrong clocks are corrected, also after a restart', async () => {
   const error = fc.oneof(fc.constant(0), fc.integer({ min: -400 * DAY, max: 400 * DAY }));
   const leader = fc.integer({ min: 1, max: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(error, error, error), leader, fc.boolean(), (errors, first, isRestarted) => {
       const world = new World(0, 0, 0);
       for (const node of world.nodes.values()) node.error = errors[node.id - 1] ?? 0;

@@ -1,5 +1,5 @@
 import { logIndex, type Membership, nodeId, term } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
 import {
@@ -193,7 +193,7 @@ describe('no node is condemned', () => {
   });
 });
 
-test('if reports are lost, late or out of order, only the odd node of five condemns itself', () => {
+test('if reports are lost, late or out of order, only the odd node of five condemns itself', async () => {
   const step = fc.record({ node: fc.integer({ min: 1, max: 5 }), by: fc.integer({ min: 1, max: 3 }) });
   const action = fc.oneof(
     step.map((value) => ({ type: 'apply' as const, ...value })),
@@ -202,7 +202,7 @@ test('if reports are lost, late or out of order, only the odd node of five conde
     fc.constant({ type: 'reverse' as const }),
     fc.constant({ type: 'lose' as const }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const world = new World([1, 2, 3, 4, 5]);
       const at = new Map<number, number>();
@@ -226,8 +226,8 @@ test('if reports are lost, late or out of order, only the odd node of five conde
   );
 });
 
-test('entries are applied in parts that end at the marks', () => {
-  fc.assert(
+test('entries are applied in parts that end at the marks', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 20_000 }), fc.integer({ min: 0, max: 10_000 }), (first, count) => {
       const entries = Array.from({ length: count }, (_, i) => ({ index: logIndex(first + i) }));
       const parts = [...partsUpToMarks(entries)];

@@ -1,5 +1,5 @@
 import { type Membership, nodeId } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decide, type Evidence } from '../../../../src/server/node/integrity/verdict.ts';
 
@@ -92,8 +92,8 @@ const stories = fc.record({
   arrivals: fc.shuffledSubarray([1, 2, 3, 4, 5, 6, 7]),
 });
 
-test('no damage and no copying outvotes an intact node, and no later report takes back a verdict', () => {
-  fc.assert(
+test('no damage and no copying outvotes an intact node, and no later report takes back a verdict', async () => {
+  await fc.assert(
     fc.property(stories, ({ voters, events, arrivals }) => {
       const rows = new Map(arrivals.map((id) => [id, { hash: 'intact', copyOf: null as number | null }]));
       for (const [at, [event, id, source]] of events.entries()) {

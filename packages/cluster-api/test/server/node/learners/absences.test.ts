@@ -23,7 +23,7 @@ function watch(...limits: (number | null)[]) {
   });
   absences.tick();
   const elapse = (ms: number): void => {
-    for (const end = world.now + ms; world.now < end; ) {
+    for (const end = world.now + ms; world.now < end;) {
       world.now += MINUTE / 4;
       absences.tick();
     }

@@ -1,5 +1,5 @@
 import { nodeId } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decideTransfer,
@@ -58,8 +58,8 @@ test.for([
   expect(isSlowAfter([...own], fastest)).toBe(isSlow);
 });
 
-test('two nodes are never both slow compared with each other', () => {
-  fc.assert(
+test('two nodes are never both slow compared with each other', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(3000),
       fc.nat(3000),
@@ -171,10 +171,10 @@ test('a stopping leader passes over voters with a lower priority than a healthy 
   expect(outrankedVoters([preferred({ isSlow: true }), voter(3, 1)])).toEqual([]);
 });
 
-test('with constant delays, the leadership never returns to a voter that has given it away', () => {
+test('with constant delays, the leadership never returns to a voter that has given it away', async () => {
   const ms = fc.constantFrom(1, 30, 60, 150, 300, 400, 900);
   const clusters = fc.array(fc.tuple(ms, ms, fc.nat(2)), { minLength: 2, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(clusters, (figures) => {
       const measured = figures.map((one, index) => ({ ...at(...one), node: nodeId(index + 1) }));
       const all = measured.map((one) => ({
@@ -182,7 +182,7 @@ test('with constant delays, the leadership never returns to a voter that has giv
         isSlow: nextVerdict(NOT_SLOW, one, measured).contradictingChecks > 0,
       }));
       const leaders: number[] = [];
-      for (let own = all[0]; own !== undefined; ) {
+      for (let own = all[0]; own !== undefined;) {
         expect(leaders).not.toContain(own.node);
         leaders.push(own.node);
         own = decideTransfer({ ...SLOW_LEADER, own, voters: all.filter((one) => one !== own) })?.to;

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { nodeId } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TlsConfig, TlsMode } from '../../../../src/server/config/tls.ts';
 import { ClusterCredentials } from '../../../../src/server/peers/handshake/cluster-credentials.ts';
@@ -77,7 +77,7 @@ test('an answer is valid only for its own request, and a request is not valid as
   expect(one.isAnsweredBy({})).toBe(false);
 });
 
-test('any changed, added or missing header breaks the signature', () => {
+test('any changed, added or missing header breaks the signature', async () => {
   const names = fc.constantFrom(
     'Upgrade',
     'x-metad-node',
@@ -86,7 +86,7 @@ test('any changed, added or missing header breaks the signature', () => {
     'x-metad-cluster',
   );
   const values = fc.option(fc.stringMatching(/^[a-z0-9]{0,4}$/), { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(names, values, (name, value) => {
       const gate = new TokenGate([TOKEN]);
       const request = signed(gate);
@@ -105,11 +105,11 @@ test('any changed, added or missing header breaks the signature', () => {
   );
 });
 
-test('invalid headers are rejected', () => {
+test('invalid headers are rejected', async () => {
   const gate = new TokenGate([TOKEN]);
   const { headers } = signed(gate);
   const text = fc.string({ maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (challenge, proof) => {
       expect(gate.open({ ...headers, 'x-metad-challenge': challenge })).toBeNull();
       expect(gate.open({ ...headers, 'x-metad-proof': proof })).toBeNull();

@@ -1,5 +1,5 @@
 import { WireError } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FrameParser } from '../../../../src/server/peers/wire/frame.ts';
 
@@ -22,9 +22,9 @@ function parse(chunks: readonly Buffer[]): string[] {
   return chunks.flatMap((chunk) => [...parser.push(chunk)].map((body) => body.toString('hex')));
 }
 
-test('every split of a stream gives the same frames', () => {
+test('every split of a stream gives the same frames', async () => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, fc.array(fc.nat(), { maxLength: 30 }), (list, cuts) => {
       const expected = list.map((body) => Buffer.from(body).toString('hex'));
       expect(parse(split(Buffer.concat(list.map(framed)), cuts))).toEqual(expected);

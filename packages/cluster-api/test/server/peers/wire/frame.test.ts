@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { version } from '@metad/kv-store';
 import { SIGNING_ALGORITHMS, WireError } from '@metad/kv-store/internal';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CallError } from '../../../../src/server/peers/wire/call.ts';
 import {
@@ -55,8 +55,8 @@ function bodyOf(frame: PeerFrame): Buffer {
   return encodeFrame(frame).subarray(FRAME_HEADER_BYTES);
 }
 
-test('a frame in parts has the same bytes, and a long chunk is not copied', () => {
-  fc.assert(
+test('a frame in parts has the same bytes, and a long chunk is not copied', async () => {
+  await fc.assert(
     fc.property(frames, (frame) => {
       expect(Buffer.concat(encodeFrameParts(frame))).toEqual(encodeFrame(frame));
     }),
@@ -82,8 +82,8 @@ function decodeOrRefuse(bytes: Uint8Array): void {
   }
 }
 
-test('decoding returns every encoded frame unchanged, after its length', () => {
-  fc.assert(
+test('decoding returns every encoded frame unchanged, after its length', async () => {
+  await fc.assert(
     fc.property(frames, (frame) => {
       const bytes = encodeFrame(frame);
       expect(bytes.readUInt32BE(0)).toBe(bytes.length - FRAME_HEADER_BYTES);
@@ -93,8 +93,8 @@ test('decoding returns every encoded frame unchanged, after its length', () => {
   );
 });
 
-test('a frame that waits to be sent keeps its bytes while others are encoded', () => {
-  fc.assert(
+test('a frame that waits to be sent keeps its bytes while others are encoded', async () => {
+  await fc.assert(
     fc.property(fc.array(frames, { minLength: 2, maxLength: 8 }), (list) => {
       const waiting = list.map(bodyOf);
       expect(waiting.map(decodeFrame)).toEqual(list);
@@ -102,13 +102,13 @@ test('a frame that waits to be sent keeps its bytes while others are encoded', (
   );
 });
 
-test('random bytes always cause a WireError', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodeOrRefuse), { numRuns: 5000 });
+test('random bytes always cause a WireError', async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodeOrRefuse), { numRuns: 5000 });
 });
 
-test('a frame with damaged bytes is decoded or causes a WireError, and nothing else', () => {
+test('a frame with damaged bytes is decoded or causes a WireError, and nothing else', async () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(frames, damage, (frame, changes) => {
       const bytes = Buffer.from(bodyOf(frame));
       for (const [at, value] of changes) bytes[at % bytes.length] = value;
@@ -118,8 +118,8 @@ test('a frame with damaged bytes is decoded or causes a WireError, and nothing e
   );
 });
 
-test('a frame with a missing or an additional byte is rejected', () => {
-  fc.assert(
+test('a frame with a missing or an additional byte is rejected', async () => {
+  await fc.assert(
     fc.property(frames, fc.nat(), (frame, at) => {
       const bytes = bodyOf(frame);
       expect(() => decodeFrame(bytes.subarray(0, at % bytes.length))).toThrow(WireError);

@@ -1,6 +1,6 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
 import { logIndex, type Message, nodeId, term } from '@metad/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import { encodeFrame, FRAME_HEADER_BYTES } from '../../../../src/server/peers/wire/frame.ts';
@@ -14,8 +14,8 @@ function decode(bytes: Uint8Array): Message {
   return message;
 }
 
-test('decoding returns every encoded message unchanged', () => {
-  fc.assert(
+test('decoding returns every encoded message unchanged', async () => {
+  await fc.assert(
     fc.property(messages, (message) => {
       expect(decode(pack(MESSAGE.write(message)))).toEqual(message);
     }),
@@ -23,8 +23,8 @@ test('decoding returns every encoded message unchanged', () => {
   );
 });
 
-test('the estimated size is never less than the encoded size', () => {
-  fc.assert(
+test('the estimated size is never less than the encoded size', async () => {
+  await fc.assert(
     fc.property(messages, (message) => {
       const frame = encodeFrame({ type: 'messages', messages: [message] });
       expect(frame.length - FRAME_HEADER_BYTES).toBeLessThanOrEqual(messageBytesAtMost(message));

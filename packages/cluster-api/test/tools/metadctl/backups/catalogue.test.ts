@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readS3Settings } from '../../../../src/tools/metadctl/backup-targets/s3-settings.ts';
 import {
@@ -84,7 +84,7 @@ test('pruning keeps other clusters, the future, the newest, and as many periods 
     .map(([halves, parts]) => backup(halves / 2, parts));
   const files = fc.uniqueArray(any, { selector: ({ name }) => name, size: 'medium' });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       files,
       fc.integer({ min: 1, max: 4 }),
       fc.constantFrom(undefined, 2 * HOUR),

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { merge } from '../../../../src/tools/metadctl/data/data-changes.ts';
@@ -199,8 +199,8 @@ describe('write, then read', () => {
   }));
   const RUNS = { numRuns: 1000 };
 
-  test('YAML gives the same tree, also in a reader of YAML 1.1', () => {
-    fc.assert(
+  test('YAML gives the same tree, also in a reader of YAML 1.1', async () => {
+    await fc.assert(
       fc.property(tree, (written) => {
         const yaml = formatYaml(written);
         expect(parseTree(yaml, 'a').tree).toEqual(written);
@@ -216,8 +216,8 @@ describe('write, then read', () => {
     expect(formatYaml([930, '10.0.0.1', '2.4.1', '1e3a'])).toBe('- 930\n- 10.0.0.1\n- 2.4.1\n- 1e3a\n');
   });
 
-  test('JSON gives the same tree', () => {
-    fc.assert(
+  test('JSON gives the same tree', async () => {
+    await fc.assert(
       fc.property(tree, fc.constantFrom('', '\t', '  '), (written, indent) => {
         expect(parseTree(JSON.stringify(written, null, indent), 'a', { isJson: true }).tree).toEqual(written);
       }),

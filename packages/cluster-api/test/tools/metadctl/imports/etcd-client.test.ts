@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http2';
+import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
@@ -77,17 +77,20 @@ test('gRPC is used if the gateway refuses the certificate', async () => {
   const requests: string[] = [];
   // Revision 300, and the key /a with the value v and lease 7.
   const page = Buffer.from('0a0318ac02' + '12090a022f612a01763007' + '2001', 'hex');
-  const server = createServer().on('stream', async (stream, headers) => {
-    const request = await buffer(stream);
-    requests.push(`${headers[':path']} ${request.toString('hex')}`);
-    if (request.includes('_metad')) {
-      stream.respond({ 'grpc-status': 7, 'grpc-message': 'denied' }, { endStream: true });
-      return;
-    }
-    stream.respond({}, { waitForTrailers: true });
-    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));
-    stream.end(Buffer.concat([Buffer.from([0, 0, 0, 0, page.length]), page]));
-  });
+  const server = createServer().on(
+    'stream',
+    async (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+      const request = await buffer(stream);
+      requests.push(`${headers[':path']} ${request.toString('hex')}`);
+      if (request.includes('_metad')) {
+        stream.respond({ 'grpc-status': 7, 'grpc-message': 'denied' }, { endStream: true });
+        return;
+      }
+      stream.respond({}, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));
+      stream.end(Buffer.concat([Buffer.from([0, 0, 0, 0, page.length]), page]));
+    },
+  );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
   const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);

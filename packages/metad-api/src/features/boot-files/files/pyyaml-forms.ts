@@ -30,7 +30,7 @@ interface Token {
 export function inStrictForm(text: string, maxTokens: number): StrictForm {
   const budget = { tokens: 3 * maxTokens };
   let result = '';
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const opener = findOpener(text, from, budget);
     const part = opener && readEnclosed(text, opener.offset, budget);
     if (opener === undefined || !part) {

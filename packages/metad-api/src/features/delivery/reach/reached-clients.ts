@@ -181,7 +181,7 @@ export class ReachedClients {
     cost = 4 * QUERY_COST,
   ): Steps<void> {
     const { meter } = this.#scan;
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page = read({ after, limit: PAGE_NAMES });
       for (const name of page) {
         visit(name);

@@ -57,7 +57,7 @@ function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<str
 
 /** Whether the present data have a row below `path` for which `counts` returns true. Hidden values are rows too. */
 function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string) => boolean): Steps<boolean> {
-  for (let after = `${path}/`; ; ) {
+  for (let after = `${path}/`; ;) {
     const [row = '', value = ''] = view.values('data', { after, limit: 1 })[0] ?? [];
     if (meter.shouldYieldAfter(QUERY_COST, value.length)) yield;
     if (!row.startsWith(`${path}/`)) return false;

@@ -85,7 +85,7 @@ export class Candidates {
     const { view, meter } = this.#scan;
     const profilesMatter =
       this.#selection.mayBeIn(PROFILES) && view.registry().names('user', { limit: 1 }).length > 0;
-    for (let last: string | undefined = after; last !== undefined; ) {
+    for (let last: string | undefined = after; last !== undefined;) {
       const page = view.grants().page(kind, { after: last, limit: PAGE_CLIENTS });
       for (const [client, listed] of page) {
         const items = listed ?? itemsOf(view.effects().grant(client));
@@ -114,7 +114,7 @@ export class Candidates {
     visit: (host: string, entitlements: readonly Entitlement[]) => BooleanOrSteps,
   ): Steps<void> {
     const { view, meter } = this.#scan;
-    for (let last: string | null = after; last !== null; ) {
+    for (let last: string | null = after; last !== null;) {
       const page = view.grants().unbound({ after: last, limit: PAGE_HOSTS });
       for (const name of page.names) {
         const entitlements: Entitlement[] = [];
@@ -134,7 +134,7 @@ export class Candidates {
 
   *eachRange(after: string, visit: (range: string, entitlement: Entitlement) => BooleanOrSteps): Steps<void> {
     const { view, meter } = this.#scan;
-    for (let last: string | undefined = after; last !== undefined; ) {
+    for (let last: string | undefined = after; last !== undefined;) {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
         const entitlement = entitlementOfGrant(view.registry().range(range) ?? null, { range });

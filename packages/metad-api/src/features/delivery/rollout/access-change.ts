@@ -83,7 +83,7 @@ export class AccessChange {
       }
     }
     for (const profile of profiles) {
-      for (let after: string | undefined = ''; after !== undefined; ) {
+      for (let after: string | undefined = ''; after !== undefined;) {
         const page = view.registry().hostsBy('user', profile, { after, limit: PAGE_HOSTS });
         for (const name of page) this.hosts.add(name);
         after = page[PAGE_HOSTS - 1];

@@ -167,7 +167,7 @@ export class Evidence {
   *#readRemovedHostIds(): Steps<Set<string>> {
     const { view, meter } = this.#goal.scan;
     const ids = new Set<string>();
-    for (let last: number | null = 0; last !== null; ) {
+    for (let last: number | null = 0; last !== null;) {
       const page = view.effects().endedHosts(last, PAGE_VERSIONS);
       for (const [, { id }] of page.hosts) ids.add(id);
       last = page.last;

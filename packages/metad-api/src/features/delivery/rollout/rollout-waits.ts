@@ -60,7 +60,7 @@ export class RolloutWaits {
       return result;
     };
     try {
-      for (let last: Checked<T> | null = null; ; ) {
+      for (let last: Checked<T> | null = null; ;) {
         last = await this.#inTurn(checkInTurn.bind(null, last));
         const leftMs = endsAt - this.#clock.now();
         if (last.type === 'problem' || isFinal(last.value) || leftMs <= 0) return last;

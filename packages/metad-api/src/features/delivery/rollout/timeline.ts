@@ -123,7 +123,7 @@ function* readPriors(
   if (listed !== undefined) return (yield* addIfFits(listed)) ? priors : null;
   for (const kind of KINDS) {
     const limit = kind === 'file' ? PAGE_ROWS.file : PAGE_ROWS.others;
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page: readonly Prior[] | null = view.effects().keptPage(version, kind, { after, limit });
       if (page === null || !(yield* addIfFits(page))) return null;
       after = page[limit - 1]?.[1];

@@ -123,7 +123,7 @@ function* countHostsAndRanges(view: StateView): Steps<Checked<Document>> {
   };
   // The index `member` has a row NETWORK/HOST for each host of a network. Each round counts one network, and then skips
   // past its rows.
-  for (let after = ''; !truncated; ) {
+  for (let after = ''; !truncated;) {
     const [name] = registry.names('member', { after, limit: 1 })[0]?.split('/') ?? [];
     if (name === undefined) break;
     countsOf(name).hosts = yield* countNames(view, { kind: 'member', prefix: `${name}/` }, meter);
@@ -149,7 +149,7 @@ function* countNames(
   { kind, prefix }: { readonly kind: 'host' | 'member'; readonly prefix: string },
   meter: StepMeter,
 ): Steps<number> {
-  for (let total = 0, after: string | undefined; ; ) {
+  for (let total = 0, after: string | undefined; ;) {
     const { count, last } = view.registry().span(kind, { prefix, after, limit: NAMES_PER_QUERY.counted });
     total += count;
     if (meter.shouldYieldAfter(2 * QUERY_COST + count / NAMES_PER_LEAF)) yield;

@@ -99,7 +99,7 @@ async function poll(
   });
   const waiter = { claimant: request.http.claimant, signal: done.signal, scope: query.scope };
   const endsAt = clock.now() + waitMs;
-  for (let answer = await readPage(request, query, parts); ; ) {
+  for (let answer = await readPage(request, query, parts); ;) {
     const [from, timeoutMs] = [emptyPages.get(answer), endsAt - clock.now()];
     if (from === undefined || timeoutMs <= 0) return answer;
     const held = await historyWaits.hold({ ...waiter, from, timeoutMs });

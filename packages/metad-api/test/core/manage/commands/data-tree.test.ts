@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { flatten } from '../../../../src/core/manage/commands/data-tree.ts';
 import { WriteSize } from '../../../../src/core/manage/commands/write-size.ts';
@@ -138,10 +138,10 @@ describe('a number keeps its digits', () => {
     });
   });
 
-  test('at any position in the document', () => {
+  test('at any position in the document', async () => {
     const digits = fc.stringMatching(/^(?:0|[1-9]\d{0,30})(?:\.\d{1,30})?$/);
     const number = fc.tuple(fc.constantFrom('', '-'), digits).map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(number, { minLength: 1 }), (numbers) => {
         const kept = Object.fromEntries(numbers.map((text, i) => [`/c/${i}`, text]));
         expect(flattenText(`[${numbers.join(',')}]`)).toEqual(kept);
@@ -149,8 +149,8 @@ describe('a number keeps its digits', () => {
     );
   });
 
-  test('an exponent only moves the decimal point', () => {
-    fc.assert(
+  test('an exponent only moves the decimal point', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
         const [kept] = Object.values(Object(flattenText(value.toExponential())));
         expect(kept).toMatch(/^-?(?:0|[1-9]\d*)(?:\.\d+)?$/);
@@ -160,7 +160,7 @@ describe('a number keeps its digits', () => {
   });
 });
 
-test('the leaves of a document, put together again, give the document with strings as scalars', () => {
+test('the leaves of a document, put together again, give the document with strings as scalars', async () => {
   const name = fc
     .string({ minLength: 1, maxLength: 3, unit: 'binary' })
     .filter((text) => !/^\.{1,2}$|\//.test(text));
@@ -171,7 +171,7 @@ test('the leaves of a document, put together again, give the document with strin
       fc.dictionary(name, tie('tree'), { minKeys: 1, maxKeys: 4 }),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(name, tree, { minKeys: 1 }), (document) => {
       const leaves = flattenAll('/c', JSON.parse(JSON.stringify(document)));
       const expanded: Record<string, unknown> = Object.create(null);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { TestNode } from '../../../support/test-node.ts';
@@ -147,7 +147,7 @@ test('a spelling of a path means the same value in every place, or is refused', 
   let runs = 0;
   const accepted = { rule: 0, mapping: 0, condition: 0 };
   await fc.assert(
-    fc.asyncProperty(fc.array(NAME, { minLength: 1, maxLength: 2 }), SPELLING, async (names, spell) => {
+    fc.property(fc.array(NAME, { minLength: 1, maxLength: 2 }), SPELLING, async (names, spell) => {
       runs += 1;
       await port.must('DELETE /v1/data');
       const path = spell(['top', ...names]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { waitFor } from '../../../../../../test/harness/wait-for.ts';
 import { isLong } from '../../../../../../test/runner/effort.ts';
@@ -157,7 +157,7 @@ describe('pages', () => {
     const names = fc.constantFrom('a', 'a-b', 'a0', 'é', '🔑', '1', '10');
     const leaf = fc.array(names, { minLength: 1, maxLength: 3 }).map((path) => path.join('/'));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(leaf, { maxLength: 20 }),
         fc.integer({ min: 1, max: 7 }),
         async (leaves, limit) => {

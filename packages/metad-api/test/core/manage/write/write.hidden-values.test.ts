@@ -33,7 +33,7 @@ test('hidden=true lists the mappings of all clients that /v1/changes reports', a
   });
   const list = async (query: string): Promise<string[]> => {
     const paths: string[] = [];
-    for (let cursor: string | null = ''; cursor !== null; ) {
+    for (let cursor: string | null = ''; cursor !== null;) {
       const page: LeafPage = await port.get<LeafPage>(`/v1/mapping?limit=1&cursor=${cursor}${query}`);
       paths.push(...Object.keys(page.leaves));
       cursor = page.cursor;

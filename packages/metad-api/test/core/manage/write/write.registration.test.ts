@@ -1,5 +1,5 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import { WARNING_HEADER } from '../../../../src/core/http/headers.ts';
@@ -43,7 +43,7 @@ const withoutIds = (text: string) => text.replace(/\b[hi]-[0-9a-f]{17,}/g, 'id')
 test('a registration gets the refusals, warnings and response of the full way', async () => {
   const [quick, full] = [await open(), await open()];
   const seen = { warned: 0, refused: 0, planned: 0 };
-  const steps = fc.sample(fc.tuple(name, host, name), isLong ? 2000 : 70);
+  const steps = await fc.sample(fc.tuple(name, host, name), { numRuns: isLong ? 2000 : 70 });
   for (const [name, value, removed] of steps) {
     const put = { put: `/v1/hosts/${name}`, value };
     const previewAt = async (node: TenantNode, ...more: object[]) =>

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { LeafPage } from '../../../../src/client/documents.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
@@ -124,24 +124,20 @@ test('random writes agree with a simple model, and an undo restores what each ha
   const port = open();
   const write = fc.tuple(fc.constantFrom('PUT', 'PUT', 'POST'), PATH, DOCUMENT);
   await fc.assert(
-    fc.asyncProperty(
-      fc.uniqueArray(PATH, { maxLength: 6 }),
-      write,
-      async (keys, [method, path, document]) => {
-        // Flat keys, as /write stores them. Some are hidden.
-        const leaves = keys.map((key) => [key, 'old'] as const);
-        await port.must('DELETE /v1/data');
-        port.node.replica.applyAll([writeOf([{ type: 'merge', tree: 'data', leaves }])]);
-        const [before, oldVersion] = [Object.fromEntries(leaves), port.node.replica.version()];
-        const visible = keys.filter((key) => !hasChildren(before, key));
-        const expected = merged(method === 'POST' ? cleared(before, path) : before, path, document, visible);
-        const { status, version } = await port.ask(`${method} /v1/data${path}`, document);
-        expect([status, await stored(port)]).toEqual(expected === null ? [409, before] : [200, expected]);
-        if (version === oldVersion) return;
-        await port.must('POST /v1/undo', { version });
-        expect(await stored(port)).toEqual(before);
-      },
-    ),
+    fc.property(fc.uniqueArray(PATH, { maxLength: 6 }), write, async (keys, [method, path, document]) => {
+      // Flat keys, as /write stores them. Some are hidden.
+      const leaves = keys.map((key) => [key, 'old'] as const);
+      await port.must('DELETE /v1/data');
+      port.node.replica.applyAll([writeOf([{ type: 'merge', tree: 'data', leaves }])]);
+      const [before, oldVersion] = [Object.fromEntries(leaves), port.node.replica.version()];
+      const visible = keys.filter((key) => !hasChildren(before, key));
+      const expected = merged(method === 'POST' ? cleared(before, path) : before, path, document, visible);
+      const { status, version } = await port.ask(`${method} /v1/data${path}`, document);
+      expect([status, await stored(port)]).toEqual(expected === null ? [409, before] : [200, expected]);
+      if (version === oldVersion) return;
+      await port.must('POST /v1/undo', { version });
+      expect(await stored(port)).toEqual(before);
+    }),
     { numRuns: 400 },
   );
 });

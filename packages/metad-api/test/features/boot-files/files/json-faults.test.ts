@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findJsonFaultLine } from '../../../../src/features/boot-files/files/json-faults.ts';
 
@@ -28,9 +28,9 @@ function isJson(text: string): boolean {
   }
 }
 
-test('it finds a mistake exactly if JSON.parse does', () => {
+test('it finds a mistake exactly if JSON.parse does', async () => {
   const inserted = fc.constantFrom('', ...'{}[]:,"\\ \n\t\u00a001-.ex', '"a"', 'null');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 3 }), fc.nat(), fc.nat(1), inserted, (json, at, removed, insertion) => {
       const start = at % (json.length + 1);
       const text = json.slice(0, start) + insertion + json.slice(start + removed);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decidingFilesOf, findInSeed } from '../../../../src/features/boot-files/views/find.ts';
 
@@ -28,7 +28,7 @@ function find(n: number, its: Record<string, string | undefined>, path: string) 
   return findInSeed({ host, file, metaData: new Map([['hostname', `h${n}`]]) }, path)?.toString();
 }
 
-test('two hosts with the same deciding files get the same response', () => {
+test('two hosts with the same deciding files get the same response', async () => {
   const paths = FOLDERS.flatMap((folder) => NAMES.map((name) => `${folder}/${name}`));
   const shared = paths.filter((path) => decidingFilesOf(path) !== null);
   expect(shared).toEqual(expect.arrayContaining(['/nocloud/network-config', '/openstack/latest/user_data']));
@@ -38,5 +38,5 @@ test('two hosts with the same deciding files get the same response', () => {
       expect(find(2, { ...second, ...deciding }, path), path).toBe(find(1, first, path));
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import type { WritePreview } from '../../../../src/client/dry-runs.ts';
@@ -185,7 +185,7 @@ function valuesIn(tree: unknown, path = ''): string[] {
 test('a preview counts exactly the guests that are then refused, and reaches all whose answers change', async () => {
   const seen = { refused: 0, effects: 0 };
   const writes = fc.array(write, { minLength: 10, maxLength: 10 });
-  const property = fc.asyncProperty(guests, writes, async (all, list) => {
+  const property = fc.property(guests, writes, async (all, list) => {
     const node = await fleet();
     let round = 0;
     const readAll = () => {

@@ -1,6 +1,6 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import { findRange } from '../../../../src/core/view/ranges.ts';
@@ -65,7 +65,7 @@ const historyOf = ({ start, command }: World) =>
 describe.for(WORLDS)('$name', (world) => {
   test('the readers of a path are those whose real reads show a value of it', async () => {
     let found = 0;
-    const property = fc.asyncProperty(historyOf(world), async (commands) => {
+    const property = fc.property(historyOf(world), async (commands) => {
       const node = await nodeWith(commands);
       const answers = new Map<string, string>();
       for (const client of world.clients)
@@ -99,7 +99,7 @@ describe.for(WORLDS)('$name', (world) => {
     const query = fc.constantFrom('/', '/self', '/', '/self', ...world.queries);
     const follows = fc.tuple(...world.clients.map(() => query));
     const writes = fc.array(world.command, { minLength: 6, maxLength: 6 });
-    const property = fc.asyncProperty(historyOf(world), follows, writes, async (commands, paths, later) => {
+    const property = fc.property(historyOf(world), follows, writes, async (commands, paths, later) => {
       const node = await nodeWith(commands);
       const readAll = () =>
         Promise.all(world.clients.map((client, i) => answerOf(node, client, paths[i] ?? '')));

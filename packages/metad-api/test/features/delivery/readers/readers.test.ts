@@ -53,7 +53,7 @@ test('a host reads its boot files whatever its rules say', async () => {
 test('pages go through hosts, addresses and ranges', async () => {
   const node = await shop();
   const names: unknown[] = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page: { readers: Reader[]; cursor: string | null } = await node.get(
       `/v1/readers?limit=1&cursor=${cursor}`,
     );
@@ -152,7 +152,7 @@ test('a host without an address is a reader, also of its boot files, and page by
     { range: '10.0.8.0/24' },
   ]);
   const paged = [];
-  for (let cursor = ''; cursor !== 'cursor=null'; ) {
+  for (let cursor = ''; cursor !== 'cursor=null';) {
     const page = await node.get<{ readers: Reader[]; cursor: string | null }>(
       `/v1/readers/roles/web?limit=1&${cursor}`,
     );

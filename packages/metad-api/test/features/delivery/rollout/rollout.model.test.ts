@@ -1,6 +1,6 @@
 import { type ContentCommand, type Operations, type Version, writeOf } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import type { Rollout } from '../../../../src/client/delivery.ts';
@@ -296,7 +296,7 @@ describe.for([...WORLDS, LEASES, BOOTS])('$name', (world) => {
   }, async () => {
     const seen = { failed: 0, delivered: 0 };
     await fc.assert(
-      fc.asyncProperty(stepsOf(world), (steps) => play(world, steps, seen)),
+      fc.property(stepsOf(world), (steps) => play(world, steps, seen)),
       RUNS,
     );
     expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(RUNS.numRuns);
@@ -307,9 +307,7 @@ describe.for([...WORLDS, LEASES, BOOTS])('$name', (world) => {
   }, async () => {
     const seen = { failed: 0, delivered: 0 };
     await fc.assert(
-      fc.asyncProperty(stepsOf(world, true), (steps) =>
-        play(world, [...steps, { type: 'again' }], seen, true),
-      ),
+      fc.property(stepsOf(world, true), (steps) => play(world, [...steps, { type: 'again' }], seen, true)),
       CLAIM_RUNS,
     );
     expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(0);
@@ -352,7 +350,7 @@ test('agents that wait and claim are judged by their files, whatever paths and n
   timeout: 1_800_000,
 }, async () => {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(fc.array(AGENT_STEP, { minLength: 12, maxLength: 16 }), async (steps) => {
+  const property = fc.property(fc.array(AGENT_STEP, { minLength: 12, maxLength: 16 }), async (steps) => {
     const node = new ObservedNode();
     node.start(2);
     await node.write('PUT', '/v1/data', { roles: { web: { release: '0' } }, canary: { release: '0' } });

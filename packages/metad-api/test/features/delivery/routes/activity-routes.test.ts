@@ -15,7 +15,7 @@ function addHosts(node: ObservedNode, hosts: Readonly<Record<string, readonly st
 /** Follows the cursors. */
 async function found(node: ObservedNode, query: string): Promise<string[]> {
   const names: string[] = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page: { hosts: ManagedHost[]; cursor: string | null } = await node.get(
       `/v1/hosts?${query}&cursor=${cursor}`,
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import type { OrphanList } from '../../../../src/client/managed-hosts.ts';
@@ -215,7 +215,7 @@ test.for(seeds(isLong ? 20 : 1))(
       fc.array(vm, { minLength: 2, maxLength: 4 }),
       fc.array(anyStep, { minLength: 50, maxLength: 60 }),
     );
-    const property = fc.asyncProperty(stories, async (steps) => {
+    const property = fc.property(stories, async (steps) => {
       const story = await Story.begin(seen);
       for (const step of steps.flat()) await story.take(step);
       await story.check();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import { segmentName } from '../../../../src/client/gateway-assignments.ts';
@@ -186,7 +186,7 @@ async function run(steps: readonly Step[]): Promise<void> {
 }
 
 test('each key reads the networks of the model', async () => {
-  await fc.assert(fc.asyncProperty(fc.array(STEP, { minLength: 50, maxLength: 60 }), run), {
+  await fc.assert(fc.property(fc.array(STEP, { minLength: 50, maxLength: 60 }), run), {
     ...RUNS,
     endOnFailure: true,
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import { GatewayCluster, type Hypervisor, NODES } from '../../../support/gateway-cluster.ts';
@@ -121,5 +121,5 @@ async function run(steps: readonly Step[]): Promise<void> {
 }
 
 test('each node shows the state and the problems of the model', async () => {
-  await fc.assert(fc.asyncProperty(fc.array(STEP, { maxLength: 40, size: 'max' }), run), RUNS);
+  await fc.assert(fc.property(fc.array(STEP, { maxLength: 40, size: 'max' }), run), RUNS);
 });

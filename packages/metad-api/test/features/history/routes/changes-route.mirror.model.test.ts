@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import type { ChangePage, LeafPage } from '../../../../src/client/documents.ts';
@@ -29,7 +29,7 @@ async function* mirror(port: ManagePort, tree: string, path: string) {
   const feed = `/v1/changes?tree=${tree}&path=${path}&limit=2`;
   let { next } = await port.get<ChangePage>(feed);
   const stored = new Map<string, unknown>();
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page = await readPage(port, `/v1/${tree}${path}?hidden=true&limit=1&cursor=${cursor}`);
     for (const [leaf, value] of Object.entries(page.leaves)) stored.set(leaf, value);
     cursor = page.cursor;
@@ -73,7 +73,9 @@ test.for(seeds(isLong ? 30 : 2).flatMap((seed) => ['data', 'mapping'].map((tree)
     const startMirrors = () => ['/', `${TOP}/a`].map((root) => ({ root, states: mirror(port, tree, root) }));
     let mirrors = startMirrors();
     let comparisons = 0;
-    for (const [step, { action, path, other, number }] of fc.sample(STEP, { seed, numRuns: 160 }).entries()) {
+    for (const [step, { action, path, other, number }] of (
+      await fc.sample(STEP, { seed, numRuns: 160 })
+    ).entries()) {
       const [target, value] = [base + path, `/${number}`];
       await {
         put: () => port.must(`PUT ${target}`, value),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import type { ChangePage } from '../../../../src/client/documents.ts';
@@ -73,7 +73,7 @@ test.for(seeds(isLong ? 60 : 5))(
       { port: await admin.withScopes({ read: ['/red'] }), query: 'partial=true', prefix: '/red/' },
     ].map((one) => ({ ...one, from: 0, isWaiting: false, pages: [] as ChangePage[] }));
     let isHeldBack = false;
-    for (const { action, paths, number, polling } of fc.sample(STEP, { seed, numRuns: 150 })) {
+    for (const { action, paths, number, polling } of await fc.sample(STEP, { seed, numRuns: 150 })) {
       const [path = ''] = paths;
       const puts = paths.map((one) => ({ put: `/v1/data${one}`, value: String(number) }));
       await {

@@ -1,6 +1,6 @@
 import type { ContentCommand, Leaf } from '@metad/kv-store';
 import { writeOf } from '@metad/kv-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
 import type { Diff } from '../../../../src/client/documents.ts';
@@ -185,7 +185,7 @@ const ASKED = ['/', '/a', '/b', '/a/b', '/a-b/a', '/a/a/a'];
 
 test('every path reads the same at an earlier version as it did then', async () => {
   await fc.assert(
-    fc.asyncProperty(operations, async (writes) => {
+    fc.property(operations, async (writes) => {
       const node = new TestNode();
       const seen = snapshots(node, writes);
       for (const [at, { shownAt }] of seen) {
@@ -246,44 +246,39 @@ test('earlier versions of mappings can be read, too', async () => {
 
 test('the pages of the history contain every change, with the values before and after', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      operations,
-      fc.integer({ min: 1, max: 4 }),
-      fc.boolean(),
-      async (writes, limit, isWhole) => {
-        const node = new TestNode();
-        const seen = snapshots(node, writes);
-        const at = isWhole ? '' : '/a';
-        const entries = await wholeHistory(node, `/v1/history${at}`, limit);
-        const versions = [...seen.keys()].filter((number) => number > 0);
-        const expected = versions.reverse().flatMap((number) => {
-          const before = seen.get(number - 1)?.values ?? new Map<string, string>();
-          const after = seen.get(number)?.values ?? new Map<string, string>();
-          const changed = [...new Set([...before.keys(), ...after.keys()])]
-            .filter((path) => before.get(path) !== after.get(path))
-            .filter((path) => isWhole || path === at || path.startsWith(`${at}/`))
-            .map((path) => ({
-              kind: 'data',
-              path,
-              before: before.get(path) ?? null,
-              after: after.get(path) ?? null,
-            }));
-          return changed.length === 0 ? [] : [{ version: number, changed: changed.sort(byPath) }];
-        });
-        const told = entries.map(({ version, changed }) => ({
-          version,
-          changed: [...(changed ?? [])].sort(byPath),
-        }));
-        expect(told).toEqual(expected);
-      },
-    ),
+    fc.property(operations, fc.integer({ min: 1, max: 4 }), fc.boolean(), async (writes, limit, isWhole) => {
+      const node = new TestNode();
+      const seen = snapshots(node, writes);
+      const at = isWhole ? '' : '/a';
+      const entries = await wholeHistory(node, `/v1/history${at}`, limit);
+      const versions = [...seen.keys()].filter((number) => number > 0);
+      const expected = versions.reverse().flatMap((number) => {
+        const before = seen.get(number - 1)?.values ?? new Map<string, string>();
+        const after = seen.get(number)?.values ?? new Map<string, string>();
+        const changed = [...new Set([...before.keys(), ...after.keys()])]
+          .filter((path) => before.get(path) !== after.get(path))
+          .filter((path) => isWhole || path === at || path.startsWith(`${at}/`))
+          .map((path) => ({
+            kind: 'data',
+            path,
+            before: before.get(path) ?? null,
+            after: after.get(path) ?? null,
+          }));
+        return changed.length === 0 ? [] : [{ version: number, changed: changed.sort(byPath) }];
+      });
+      const told = entries.map(({ version, changed }) => ({
+        version,
+        changed: [...(changed ?? [])].sort(byPath),
+      }));
+      expect(told).toEqual(expected);
+    }),
     { numRuns: isLong ? 240 : 15 },
   );
 });
 
 test('a diff lists exactly the paths with different values', async () => {
   await fc.assert(
-    fc.asyncProperty(operations, fc.nat(), fc.nat(), async (writes, one, other) => {
+    fc.property(operations, fc.nat(), fc.nat(), async (writes, one, other) => {
       const node = new TestNode();
       const seen = snapshots(node, writes);
       const newest = seen.size - 1;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { writeOf } from '@metad/kv-store';
 import { allAddressesOf, isMacClient } from '@metad/kv-store/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import { Followers, KINDS } from '../../../support/followers.ts';
@@ -179,7 +179,7 @@ function statusOf({ line, host, requested = [], profiles = [] }: Call, before: S
 const SEEDS = seeds(isLong ? 10 : 1);
 
 test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
-  const property = fc.asyncProperty(steps, async (all) => {
+  const property = fc.property(steps, async (all) => {
     const port = ManagePort.open();
     const followers = await followAll(port);
     let before = await readState(port);

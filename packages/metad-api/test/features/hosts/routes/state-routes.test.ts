@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { FleetStates, RosterHost, RosterPage } from '../../../../src/client/delivery-states.ts';
 import { SharedResult } from '../../../../src/features/delivery/states/shared-result.ts';
@@ -15,7 +15,7 @@ const LATER_MS = 6000;
 /** All pages. */
 async function hostList(node: ObservedNode, query: string): Promise<RosterHost[]> {
   const hosts: RosterHost[] = [];
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page: RosterPage = await node.get(`/v1/roster?${query}${cursor && `&cursor=${cursor}`}`);
     hosts.push(...page.hosts);
     cursor = page.cursor;
@@ -153,7 +153,7 @@ test('the pages of each filter and order have the hosts that match, each once', 
     { requiredKeys: ['sort', 'order', 'limit'] },
   );
   const compare = <T>(a: T, b: T): number => Number(a > b) - Number(a < b);
-  const agrees = fc.asyncProperty(FILTER, async (filter) => {
+  const agrees = fc.property(FILTER, async (filter) => {
     const { search = '', network, tenant, state, sort, order, natural } = filter;
     const nameOf = ({ name }: { name: string }) =>
       natural ? name.replace(/\d+/, (digits) => digits.padStart(9, '0')) : name;
