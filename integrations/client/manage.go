@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
@@ -30,8 +32,6 @@ var (
 	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
 	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
 	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty|hidden)=`)
-	// encoding/json writes this escape for each invalid byte of a string. It does not escape a valid U+FFFD.
-	replacedByte = regexp.MustCompile(`[^\\](\\\\)*\\ufffd`)
 	// Matches the releases before 0.10.0, the first of which report none.
 	unsupportedRelease = regexp.MustCompile(`^(0\.\d\.|$)`)
 )
@@ -156,12 +156,10 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 		r.header.Set("X-Metad-Lease", write.Lease.ID)
 	}
 	if write.Body != nil {
-		body, err := json.Marshal(write.Body)
+		// json.Marshal would replace each invalid byte of a string with U+FFFD.
+		body, err := jsonv2.Marshal(write.Body, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false))
 		if err != nil {
-			return Answer{}, err
-		}
-		if replacedByte.Match(body) {
-			return Answer{}, errors.New("nothing was sent, because the body has a string that is not valid UTF-8; encode binary data as text, for example with base64")
+			return Answer{}, fmt.Errorf("nothing was sent, because the body cannot be encoded as JSON (%w); encode binary data as text, for example with base64", err)
 		}
 		r.body = body
 		r.header.Set("Content-Type", "application/json")

@@ -228,7 +228,7 @@ func TestAStringThatIsNotUTF8IsRefused(t *testing.T) {
 		return err
 	}
 	for _, body := range []any{"\xff", "\\\xff", map[string]int{"caf\xe9": 1}, []any{struct{ Name string }{"a\xc3"}}} {
-		if err := write(body); err == nil || !strings.Contains(err.Error(), "not valid UTF-8") {
+		if err := write(body); err == nil || !strings.Contains(err.Error(), "invalid UTF-8") {
 			t.Errorf("%q: %v", body, err)
 		}
 	}
