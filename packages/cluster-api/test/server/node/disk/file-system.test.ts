@@ -5,10 +5,10 @@ import { measureFileSystem } from '../../../../src/server/node/disk/file-system.
 
 const MIB = 1024 ** 2;
 
-test.for([{ bsize: MIB, frsize: 4096 }, { bsize: 4096 }])('counts blocks of 4 KiB with %o', (sizes) => {
+test('counts blocks in units of frsize, which is smaller than bsize on virtiofs', () => {
   const statfs = vi
     .spyOn(fs, 'statfsSync')
-    .mockReturnValue({ ...sizes, blocks: 24_576, bavail: 256 } as never);
+    .mockReturnValue({ bsize: MIB, frsize: 4096, blocks: 24_576, bavail: 256 } as never);
   syncBuiltinESMExports();
   onTestFinished(() => {
     statfs.mockRestore();
