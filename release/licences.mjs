@@ -19,7 +19,7 @@ export function componentsOf(files) {
 export function npmComponent(dir) {
   const { name, version, license } = JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8'));
   const file = readdirSync(dir).find((entry) => /^licen[cs]e/i.test(entry));
-  const text = file === undefined ? noticeInReadme(dir, license) : readFileSync(join(dir, file), 'utf8');
+  const text = file && readFileSync(join(dir, file), 'utf8');
   if (license === undefined || text === undefined) throw new Error(`${dir} has no licence`);
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   return { name, version, purl, licence: license, text };
@@ -38,12 +38,6 @@ export function nodeComponent(dir) {
     version ? { type: 'library', name, version, purl: `pkg:generic/${name}@${version}` } : [],
   );
   return { ...component, name: 'node', purl: `pkg:generic/node@${node}`, parts };
-}
-
-/** Hono's middleware has no licence file. Its README ends with its authors and the name of its licence. */
-function noticeInReadme(dir, license) {
-  const [end] = /^## Authors?\n.*^## License\n.*/ms.exec(readFileSync(join(dir, 'README.md'), 'utf8')) ?? [];
-  return end && `${end.trim()}\n\nThe text of the licence: https://spdx.org/licenses/${license}.html`;
 }
 
 /** Writes the licences of the components to `dir`, and their list in the format CycloneDX. */

@@ -24,7 +24,7 @@ test('the program can be packaged, with the console and a notice for each bundle
   const stage = "await (await import('./release/program.mjs')).stageProgram(process.argv[1])";
   execFileSync(process.execPath, ['--input-type=module', '--eval', stage, dir], { cwd: ROOT });
   const notices = readFileSync(join(dir, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
-  expect(notices).toMatch(/^@hono\/zod-openapi \S+ \(MIT\)\n\n## Authors/m);
+  expect(notices).toMatch(/^@hono\/zod-openapi \S+ \(MIT\)\n\nMIT License/m);
   for (const name of ['preact', 'uplot', 'diff', '@tanstack/virtual-core'])
     expect(notices).toMatch(new RegExp(`^${name} \\d`, 'm'));
   expect(readFileSync(join(dir, 'dist/console/index.html'), 'utf8')).toContain('./console.js');
