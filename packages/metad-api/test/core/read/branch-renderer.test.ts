@@ -193,6 +193,12 @@ test('a large branch that is forbidden is not read for the listing of its parent
 
 test('shared bytes are cached once, and are charged once while they are sent', async () => {
   const { node } = await cluster({ rules: privateKeys });
+  // A small piece is charged with its whole pool. Earlier tests would decide whether the pieces span one pool or two.
+  const { poolSize } = Buffer;
+  Buffer.poolSize = 0;
+  onTestFinished(() => {
+    Buffer.poolSize = poolSize;
+  });
   const lengths = await Promise.all(
     NUMBERS.map((n) => {
       const { promise, resolve, reject } = Promise.withResolvers<number>();
@@ -210,7 +216,7 @@ test('shared bytes are cached once, and are charged once while they are sent', a
   expect(length).toBeGreaterThan(64 * 1024);
   // Each member's own entry is as large as a fortieth of the response.
   expect(node.apps.budgets().transfers.sent.used).toBeGreaterThan(length);
-  expect(node.apps.budgets().transfers.sent.used).toBeLessThan(4 * length);
+  expect(node.apps.budgets().transfers.sent.used).toBeLessThan(3.3 * length);
   expect(node.apps.cache().bytes).toBeLessThan(7 * length);
 });
 
