@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { MIN_SKIP, verifyBackup } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
-import { send, versionOf } from '../harness/http.ts';
+import { json, send, versionOf } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import type { Node } from '../harness/node-set.ts';
 import { waitUntil } from '../harness/wait-until.ts';
@@ -52,7 +52,10 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     await cluster.start(1);
     expect({ history: await readAnswer(node, HISTORY) }).toMatchObject({ history });
     expect(await acceptsCredential(node)).toBe(state.token !== null);
-    expect(versionOf(await manage(node, 'GET', '/v1/data'))).toBe(state.version);
+    // The node has a new address, so it may already have signed a new list of voters. That write changes no content.
+    expect(versionOf(await manage(node, 'GET', '/v1/data'))).toBeGreaterThanOrEqual(state.version);
+    const { changes } = json(await manage(node, 'GET', '/v1/history')) as { changes: { version: number }[] };
+    expect(changes.filter(({ version }) => version > state.version)).toEqual([]);
     if (state.lease) {
       expect((await manage(node, 'GET', LEASED_VALUE)).status).toBe(200);
       expect((await manage(node, 'DELETE', state.lease)).status).toBe(200);
