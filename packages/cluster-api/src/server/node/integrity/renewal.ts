@@ -83,9 +83,10 @@ export class Renewal {
     const { node, store } = this.#options;
     while (this.#openTasks > 0 && !node.isStopped) {
       const tasks = this.#openTasks;
-      if (await this.#attempt()) this.#openTasks -= tasks;
+      if (!(await this.#attempt())) continue;
+      this.#openTasks -= tasks;
+      this.#tellsLeader = false;
     }
-    this.#tellsLeader = false;
     if (!node.isStopped && !this.#isPending) store.setOwesRenewal(false);
   }
 

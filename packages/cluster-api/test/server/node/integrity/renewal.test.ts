@@ -64,6 +64,15 @@ test('a follower tells the leader only of a renewal that the leader may not know
   expect(transport.sendComparison.mock.calls).toEqual([[4, { type: 'renew' }]]);
 });
 
+test('a restarted follower does not request a second renewal for damage that the leader knows of', async () => {
+  const { renewal, store, transport } = createNode({ leader: 4, store: { owesRenewal: true } });
+  renewal.resume();
+  renewal.noteDamaged(VOTER);
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  expect(transport.sendComparison).toHaveBeenCalledTimes(1);
+  expect(store.owesRenewal).toBe(false);
+});
+
 test('a claim that arrives during the shutdown is saved, and leaves no timer behind', () => {
   const { renewal, tasks, store } = createNode();
   tasks.stop();
