@@ -7,21 +7,23 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { trustedIds } from '../learner.ts';
 
 /**
- * Returns the data of all trusted nodes once they have applied the same entries. Throws if they differ. There must be
- * no writes meanwhile.
+ * Returns the data of all trusted nodes at one version. Throws if they differ. No client may write meanwhile, but the
+ * nodes may create a version by themselves, as they do after a repair.
  */
 export async function agreedContent(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   await cluster.converged(trustedIds(cluster, cluster.runningIds));
-  const [first, ...others] = await Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
-  if (first === undefined) throw new Error('there is no node');
-  for (const other of others) {
-    if (first.version === other.version && first.text === other.text) continue;
-    throw new Error(
-      `nodes ${first.id} and ${other.id} differ: version ${first.version}: ${first.text}, ` +
-        `version ${other.version}: ${other.text}`,
-    );
-  }
-  return first.content;
+  const readAll = async () => {
+    const [first, ...others] = await Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
+    if (first === undefined) throw new Error('there is no node');
+    for (const other of others) {
+      if (first.text === other.text) continue;
+      const keys = new Set([...first.content.keys(), ...other.content.keys()]);
+      const different = [...keys].filter((key) => first.content.get(key) !== other.content.get(key));
+      throw new Error(`nodes ${first.id} and ${other.id} differ in the keys [${different}]`);
+    }
+    return others.every(({ version }) => version === first.version) && first.content;
+  };
+  return (await readAll()) || (await waitUntil(readAll, 'all nodes at one version'));
 }
 
 async function contentOf(cluster: Cluster, id: number) {
