@@ -159,6 +159,10 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 		// json.Marshal would replace each invalid byte of a string with U+FFFD.
 		body, err := jsonv2.Marshal(write.Body, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false))
 		if err != nil {
+			// The library does not export its error for invalid UTF-8, but json.Marshal fails for every other cause.
+			if _, other := json.Marshal(write.Body); other != nil {
+				return Answer{}, fmt.Errorf("nothing was sent, because the body cannot be encoded as JSON: %w", other)
+			}
 			return Answer{}, fmt.Errorf("nothing was sent, because the body cannot be encoded as JSON (%w); encode binary data as text, for example with base64", err)
 		}
 		r.body = body

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -220,6 +221,16 @@ func TestANodeThatIsTooOldGetsNoWrite(t *testing.T) {
 	}
 }
 
+func TestOtherEncodingErrorsDoNotAdviseBase64(t *testing.T) {
+	manage := manageOf(t, time.Second, (&scriptedNodes{statuses: []int{200}}).start(t, "c"))
+	for cause, body := range map[string]any{"NaN": math.NaN(), "chan": make(chan int), "Inf": []any{"\xff", math.Inf(1)}} {
+		_, err := manage.Write(t.Context(), Write{Method: "PUT", Path: "/v1/data/a", Body: body})
+		if err == nil || !strings.Contains(err.Error(), cause) || strings.Contains(err.Error(), "base64") {
+			t.Errorf("%s: %v", cause, err)
+		}
+	}
+}
+
 func TestAStringThatIsNotUTF8IsRefused(t *testing.T) {
 	nodes := &scriptedNodes{statuses: []int{http.StatusOK}}
 	manage := manageOf(t, time.Minute, nodes.start(t, "a"))
@@ -228,7 +239,7 @@ func TestAStringThatIsNotUTF8IsRefused(t *testing.T) {
 		return err
 	}
 	for _, body := range []any{"\xff", "\\\xff", map[string]int{"caf\xe9": 1}, []any{struct{ Name string }{"a\xc3"}}} {
-		if err := write(body); err == nil || !strings.Contains(err.Error(), "invalid UTF-8") {
+		if err := write(body); err == nil || !strings.Contains(err.Error(), "invalid UTF-8") || !strings.Contains(err.Error(), "base64") {
 			t.Errorf("%q: %v", body, err)
 		}
 	}
