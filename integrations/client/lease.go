@@ -40,16 +40,14 @@ type Lease struct {
 	end    context.CancelCauseFunc
 }
 
-// Acquire waits until it holds the lease, whose name is a path. ctx limits only the wait.
+// Acquire waits until it holds the lease, whose name is a path. ctx limits only the wait. Acquire fails if no node
+// responds to its first request, but waits out later outages.
 func (m *Manage) Acquire(ctx context.Context, name string, options LeaseOptions) (*Lease, error) {
 	body := map[string]any{"ttl": options.TTL.Seconds()}
 	if options.Holder != "" {
 		body["holder"] = options.Holder
 	}
-	if !options.NoWait {
-		body["wait"] = min(m.client.options.AttemptTimeout/2, m.timeout/2, maxLeaseHold).Seconds()
-	}
-	for {
+	for isFirst := true; ; isFirst = false {
 		lease := &Lease{manage: m, ttl: options.TTL}
 		deadline, err := lease.acquire(ctx, "/v1/leases/"+strings.TrimPrefix(name, "/"), body)
 		if err == nil {
@@ -57,9 +55,13 @@ func (m *Manage) Acquire(ctx context.Context, name string, options LeaseOptions)
 			go lease.renewUntilEnd(deadline)
 			return lease, nil
 		}
-		if options.NoWait || !(HasStatus(err, http.StatusConflict) || errors.Is(err, ErrLeaseLost)) {
+		isTaken := HasStatus(err, http.StatusConflict) || errors.Is(err, ErrLeaseLost)
+		isOutage := !isFirst && errors.Is(err, errOutage) && ctx.Err() == nil
+		if options.NoWait || !(isTaken || isOutage) {
 			return nil, err
 		}
+		// The first request does not wait, so that its refusal shows at once that the endpoints are right.
+		body["wait"] = min(m.client.options.AttemptTimeout/2, m.timeout/2, maxLeaseHold).Seconds()
 	}
 }
 
@@ -84,7 +86,7 @@ func (l *Lease) acquire(ctx context.Context, path string, body any) (time.Time, 
 	// Retries or a pause of this process have used up the time, so somebody else may hold the lease by now.
 	deadline = time.Now().Add(l.ttl)
 	if err = l.send(ctx, http.MethodPut); err == nil && time.Until(deadline) < l.ttl/2 {
-		err = errors.New("the cluster responds too slowly for the duration of the lease")
+		err = fmt.Errorf("%w quickly enough for the duration of the lease", errOutage)
 	}
 	return deadline, err
 }

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -114,4 +117,53 @@ func TestALateResponseIsConfirmedByARenewal(t *testing.T) {
 	if renewals.Load() != 2 || lease.Release(t.Context()) != nil {
 		t.Error(renewals.Load())
 	}
+}
+
+func TestAcquireWaitsOutAnOutageAfterItsFirstResponse(t *testing.T) {
+	const timeout = 200 * time.Millisecond
+	for name, c := range map[string]struct {
+		// The node responds with these statuses, and repeats the last one.
+		statuses []int
+		isWaited bool
+	}{
+		"unavailable":        {[]int{409, 503}, true},
+		"unknown outcome":    {[]int{409, hangUp}, true},
+		"outage at first":    {[]int{503}, false},
+		"refusal afterwards": {[]int{409, hangUp, 400}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes := &scriptedNodes{statuses: c.statuses}
+			manage := manageOf(t, timeout, nodes.start(t, "c"))
+			ctx, cancel := context.WithTimeout(t.Context(), 5*timeout)
+			defer cancel()
+			if _, err := manage.Acquire(ctx, "/l", LeaseOptions{TTL: time.Hour}); err == nil || (ctx.Err() != nil) != c.isWaited {
+				t.Errorf("failed with %v, while the context had the error %v", err, ctx.Err())
+			}
+			nodes.mutex.Lock()
+			defer nodes.mutex.Unlock()
+			if strings.Contains(nodes.requests[0], `"wait"`) || c.isWaited && !strings.Contains(nodes.requests[1], `"wait"`) {
+				t.Error(nodes.requests)
+			}
+		})
+	}
+}
+
+func TestAcquireSucceedsAfterALongOutage(t *testing.T) {
+	const timeout = 200 * time.Millisecond
+	node, _ := url.Parse(leaseNode(t, 3600, func(http.ResponseWriter, *http.Request) {}))
+	var outageEnd atomic.Int64
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && !outageEnd.CompareAndSwap(0, time.Now().Add(3*timeout).UnixNano()) &&
+			time.Now().UnixNano() < outageEnd.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	lease, err := manageOf(t, timeout, proxy).Acquire(t.Context(), "/l", LeaseOptions{TTL: time.Hour})
+	if err != nil || lease.Token != 7 {
+		t.Fatal(lease, err)
+	}
+	lease.end(nil)
 }

@@ -237,7 +237,7 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 	}
 	// A series of short calls, such as the renewals of a lease, must not stay with a node that hangs.
 	m.current.Store(node)
-	return fail(fmt.Errorf("no node has served the request within %s:\n%w", m.timeout, errors.Join(failures...)))
+	return fail(fmt.Errorf("%w within %s:\n%w", errOutage, m.timeout, errors.Join(failures...)))
 }
 
 // try sends the request to one node. It also tells whether a failed write may have been applied.

@@ -11,6 +11,9 @@ import (
 // ErrUnknownOutcome marks the failure of a write that the cluster may have applied.
 var ErrUnknownOutcome = errors.New("the write may have been applied")
 
+// errOutage marks a call that has run out of time.
+var errOutage = errors.New("no node has served the request")
+
 var itemPrefix = regexp.MustCompile(`^(if|do)\[\d+\]: `)
 
 // Refusal is an error response of the manage port.
