@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { MIN_SKIP, verifyBackup } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
-import { json, send, versionOf } from '../harness/http.ts';
+import { stateFileOf } from '../harness/disks.ts';
+import { send, versionOf } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
 import type { Node } from '../harness/node-set.ts';
+import { Database } from '../harness/sqlite.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { readReleases } from './release.ts';
 import { type Answers, HISTORY, LEASED_VALUE, manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
@@ -52,10 +54,14 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     await cluster.start(1);
     expect({ history: await readAnswer(node, HISTORY) }).toMatchObject({ history });
     expect(await acceptsCredential(node)).toBe(state.token !== null);
-    // The node has a new address, so it may already have signed a new list of voters. That write changes no content.
-    expect(versionOf(await manage(node, 'GET', '/v1/data'))).toBeGreaterThanOrEqual(state.version);
-    const { changes } = json(await manage(node, 'GET', '/v1/history')) as { changes: { version: number }[] };
-    expect(changes.filter(({ version }) => version > state.version)).toEqual([]);
+    // The node has a new address, so it may already have signed a new list of voters. No other write may have followed.
+    const version = versionOf(await manage(node, 'GET', '/v1/data'));
+    const db = new Database(stateFileOf(cluster, 1), { readonly: true });
+    const later = db
+      .prepare('SELECT version, author, changes FROM history WHERE version > ? AND version <= ?')
+      .all(state.version, version);
+    db.close();
+    expect(later).toEqual(version === state.version ? [] : [{ version, author: 'node 1', changes: '[]' }]);
     if (state.lease) {
       expect((await manage(node, 'GET', LEASED_VALUE)).status).toBe(200);
       expect((await manage(node, 'DELETE', state.lease)).status).toBe(200);
