@@ -1,9 +1,10 @@
+import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
 import { prefersEvents } from '../http/negotiate.ts';
 import { notReached, type Problem, unavailable } from '../http/problem.ts';
 import { isWait } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
-import type { Freshness } from '../read/freshness.ts';
+import { checkInTurn, type Freshness, type FreshnessResult } from '../read/freshness.ts';
 import type { SharedBarriers } from '../read/shared-barriers.ts';
 import type { Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
@@ -88,20 +89,34 @@ export class GuestConsistency {
    * `min_version`, or the `X-Metad-Version` of a plain read. Such a client comes from another cluster, and must get the
    * current state.
    */
-  async ensure(response: PendingResponse, atMostMs?: number): Promise<Problem | null> {
-    const { feed, freshness, barriers, catchUp } = this.#parts;
+  ensure(response: PendingResponse, atMostMs?: number): FreshnessResult {
+    const { feed, freshness } = this.#parts;
     const { request, query } = response;
     const { newest } = readNamedVersions(request, query);
+    const minVersionHeader = isLongPollOrStream(request, query) ? '' : request.header('x-metad-version');
+    const ensureFreshness = (): FreshnessResult =>
+      checkInTurn(freshness.ensure(request, query, 'local', minVersionHeader), () => {
+        response.followOwner();
+        if (response.isLinearizable) response.barrier = 'passed';
+        return null;
+      });
+    return newest <= feed.version
+      ? ensureFreshness()
+      : this.#catchUp(response, newest, ensureFreshness, atMostMs);
+  }
+
+  async #catchUp(
+    response: PendingResponse,
+    newest: Version,
+    ensureFreshness: () => FreshnessResult,
+    atMostMs?: number,
+  ): Promise<Problem | null> {
+    const { feed, barriers, catchUp } = this.#parts;
     const reach = async (): Promise<Problem | null> => {
-      const minVersionHeader = isLongPollOrStream(request, query) ? '' : request.header('x-metad-version');
-      const problem = await freshness.ensure(request, query, 'local', minVersionHeader);
-      if (problem !== null) return problem;
-      response.followOwner();
-      if (response.isLinearizable) response.barrier = 'passed';
-      else if ((await catchUp.reaches(newest, request, atMostMs)) === 'stopped') return STOPPING;
-      return null;
+      const problem = await ensureFreshness();
+      if (problem !== null || response.isLinearizable) return problem;
+      return (await catchUp.reaches(newest, response.request, atMostMs)) === 'stopped' ? STOPPING : null;
     };
-    if (newest <= feed.version) return await reach();
     // The barrier runs concurrently with the wait, so that their time limits don't add up.
     const proof = barriers.pass().then((hasPassed) => {
       if (hasPassed) response.barrier = 'passed';

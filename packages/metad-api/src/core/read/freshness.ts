@@ -122,24 +122,23 @@ export class Freshness {
   }
 
   /** Waits until this node's state is as fresh as the request demands. Returns a problem, or null on success. */
-  async ensure(
+  ensure(
     request: ApiRequest,
     query: URLSearchParams | null,
     fallback: Consistency,
     minVersionHeader = request.header('x-metad-version'),
-  ): Promise<Problem | null> {
+  ): FreshnessResult {
     const consistency = readConsistency(query, fallback);
     if (consistency.type === 'problem') return consistency.problem;
     const minVersion = readMinVersion(query, minVersionHeader);
     if (minVersion.type === 'problem') return minVersion.problem;
     const maxLagMs = readMaxLagMs(query);
     if (maxLagMs.type === 'problem') return maxLagMs.problem;
-    const stale =
-      consistency.value === 'linearizable'
-        ? await this.#beginBarrier().outcome
-        : await this.ensureLag(maxLagMs.value);
-    if (stale !== null || minVersion.value === null) return stale;
-    return this.ensureVersion(minVersion.value, request, consistency.value);
+    const fresh = consistency.value === 'linearizable' ? this.passBarrier() : this.ensureLag(maxLagMs.value);
+    const least = minVersion.value;
+    return least === null
+      ? fresh
+      : checkInTurn(fresh, () => this.ensureVersion(least, request, consistency.value));
   }
 
   /**
