@@ -27,6 +27,11 @@ const SHARE = 1 / 6;
 const MAX_CREDIT_MS = 10;
 /** A task also causes work that is not measured, such as the client's next request. */
 const MAX_TASKS_PER_SLICE = 128;
+/**
+ * Wakes run in groups of up to this size and about this duration. The promises of a group run after its last task, and
+ * write the responses. Alternating between building and writing a response takes a third more CPU time.
+ */
+const WAKE_GROUP = { tasks: 32, ms: 1 };
 /** New requests are served at once for this time in each turn. */
 const AT_ONCE_MS = 5;
 
@@ -40,6 +45,8 @@ class Queue {
   waitsSince = 0;
   /** Negative if the last task took longer than the queue was allowed to run. */
   creditMs = 0;
+  /** How many tasks run before their promises do. */
+  groupSize = 1;
   // `Array.shift` takes linear time in a long array.
   #newest: Task[] = [];
   #oldestLast: Task[] = [];
@@ -61,9 +68,17 @@ class Queue {
     this.#oldestLast.push(task);
   }
 
-  shift(): Task | undefined {
-    if (this.#oldestLast.length === 0) this.#oldestLast = this.#newest.splice(0).reverse();
-    return this.#oldestLast.pop();
+  run(count: number): void {
+    for (let left = count; left > 0; left -= 1) {
+      if (this.#oldestLast.length === 0) this.#oldestLast = this.#newest.splice(0).reverse();
+      this.#oldestLast.pop()?.();
+    }
+  }
+
+  /** Sizes the next group by the time that the last one took. The tasks of a later change may be much longer. */
+  noteGroup(count: number, ms: number): void {
+    const fitting = Math.max(Math.floor((count * WAKE_GROUP.ms) / ms), 1);
+    this.groupSize = this.length === 0 ? 1 : Math.min(fitting, 2 * this.groupSize, WAKE_GROUP.tasks);
   }
 }
 
@@ -145,11 +160,12 @@ class Scheduler {
       const owedMs = Math.min(queue.creditMs + SHARE * (now - queue.waitsSince), MAX_CREDIT_MS);
       const allowedMs = this.#hasNewConnection ? owedMs : Math.max(owedMs, queue.sliceMs);
       const endsAt = now + allowedMs;
-      for (let left = allowedMs < 0 ? 0 : MAX_TASKS_PER_SLICE; left > 0; left -= 1) {
-        const task = queue.shift();
-        if (task === undefined) break;
-        yield task;
+      for (let left = allowedMs < 0 ? 0 : MAX_TASKS_PER_SLICE; left > 0 && queue.length > 0;) {
+        const [count, startedAt] = [Math.min(queue.groupSize, queue.length, left), now];
+        yield () => queue.run(count);
+        left -= count;
         now = this.clock.now();
+        if (queue === this.#queues.wakes) queue.noteGroup(count, now - startedAt);
         if (now >= endsAt) break;
       }
       queue.creditMs = Math.max(Math.min(endsAt - now, 0), -MAX_CREDIT_MS);

@@ -65,6 +65,29 @@ test('a task is charged for the promises that it resolves', async () => {
   await Promise.all(all);
 });
 
+test.each([
+  [1 / 128, 32],
+  [1 / 8, 8],
+  [3, 1],
+])('wakes whose promises take %f ms run in groups of %i, beginning with one', async (ms, size) => {
+  for (const _ of ['a change', 'the next change']) {
+    const groups: number[] = [];
+    let unsent = 0;
+    const wake = async () => {
+      unsent += 1;
+      await null;
+      now += ms;
+      if (unsent > 0) groups.push(unsent);
+      unsent = 0;
+    };
+    await Promise.all(
+      Array.from({ length: 200 }, () => new Promise((done) => scheduler.add('wakes', () => done(wake())))),
+    );
+    await nextTurn();
+    expect([groups[0], Math.max(...groups)]).toEqual([1, size]);
+  }
+});
+
 test('new requests are served at once until the turn is long, and never ahead of queued ones', async () => {
   expect(scheduler.hasTimeFor('requests')).toBe(true);
   now += 5;

@@ -264,7 +264,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return this.#unwrap(await this.#streamOpener.open(question, response), question.form);
   }
 
-  async #answerWithOptions(read: Read, query: URLSearchParams | null): Promise<Answer | null> {
+  #answerWithOptions(read: Read, query: URLSearchParams | null): Answer | Promise<Answer | null> {
     // A claim is a guest's statement that it has applied a version, or has failed to apply it. The request log stores
     // the claim.
     const claim = this.#parts.recorder?.readClaim(query);
@@ -278,7 +278,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
         return this.#wait(read, query);
       this.#parts.onIgnoredWait?.(read.client, ignored);
     }
-    return await this.#answerAfterCheck(this.#parts.consistency.ensure(read.response), read);
+    return this.#answerAfterCheck(this.#parts.consistency.ensure(read.response), read);
   }
 
   async #answerAfterCheck(wait: FreshnessResult, read: Read): Promise<Answer> {
@@ -416,7 +416,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   #finishWait(read: HeldRead, end: WaitEnd, problem: Problem | null): void {
     const { response, freshness } = read;
     if (problem !== null) response.send(this.#problemAfterWait(problem, PLAIN_TEXT));
-    else if (freshness === null) response.send(this.#answerAfter(end, read));
+    else if (freshness === null) response.sendAfterGroup(this.#answerAfter(end, read));
     else response.send(this.#answerFresh(end, read, freshness));
   }
 

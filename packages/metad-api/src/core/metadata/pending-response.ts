@@ -255,9 +255,16 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   /** Sends the response. A promise resolves to null if a long poll or a stream responds later. */
   send(answer: Answer | Promise<Answer | null>): void {
     if (answer instanceof Promise) {
-      answer.then((ready) => this.#send(ready)).catch((error) => this.fail(error));
+      this.sendAfterGroup(answer);
       if (!this.#hasBegun) this.#guard?.start(this.#parts.permits, this);
     } else this.#send(answer);
+  }
+
+  /** Sends the response of a request that has been waiting, after the other wakes of the scheduler's group. */
+  sendAfterGroup(answer: Answer | Promise<Answer | null>): void {
+    Promise.resolve(answer)
+      .then((ready) => this.#send(ready))
+      .catch((error) => this.fail(error));
   }
 
   /** Logs an unexpected error, and sends 500, or 503 if the state is damaged. */
@@ -395,8 +402,6 @@ const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
 }
-
-/** The response to a request that hit a bug or a fault. */
 
 // Route names for metrics. They are constants because a concatenated string is hashed again at each map lookup.
 const SELF_ROUTES = { read: '/self/*', wait: waitRoute('/self/*') };
