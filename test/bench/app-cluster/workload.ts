@@ -13,8 +13,8 @@ export interface Layout {
   /** `cluster` allows the whole cluster. `private` also forbids the tokens of the other members. */
   readonly rules?: 'cluster' | 'private';
   /**
-   * By default, a write changes one value. `many`: one value in nine of ten entries. `own`: two values in each entry, and
-   * each member sees only its own entry.
+   * By default, a write changes one value. `many`: one value in nine of ten entries, and at most 900. `own`: two values in
+   * each entry, and each member sees only its own entry.
    */
   readonly change?: 'many' | 'own';
 }
@@ -123,7 +123,7 @@ export function changeWrite(layout: Layout, count: number, change: number): Writ
   if (layout.change === undefined)
     return { path: `data${entryPathOf(layout, count >> 1)}/status`, document: status };
   const [length, values] =
-    layout.change === 'own' ? [count, { status, zone: status }] : [0.9 * count, { status }];
+    layout.change === 'own' ? [count, { status, zone: status }] : [Math.min(0.9 * count, 900), { status }];
   const entries = Array.from({ length }, (_, member) => [idOf(member), values]);
   return { path: `data${CLUSTER}/hosts`, document: Object.fromEntries(entries) };
 }

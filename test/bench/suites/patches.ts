@@ -13,6 +13,7 @@ const CASES: Readonly<Record<string, (Case & { readonly count: number }) | null>
   'own-small': { change: 'own', count: 1000 },
   'own-large': { change: 'own', count: 10_000 },
   shared: { change: 'many', count: 1000 },
+  'shared-large': { change: 'many', count: 10_000 },
   'shared-private': { change: 'many', rules: 'private', count: 1000 },
   client: null,
 };
