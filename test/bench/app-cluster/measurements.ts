@@ -39,20 +39,56 @@ const JOINS_PER_SECOND = 10;
 /** A server that sends nothing and is almost idle for this long will not deliver the change anymore. */
 const STALL_MS = 2000;
 const STALL_CPU_SHARE = 0.05;
+/** How long each server runs before the next one gets its turn. */
+const TURN_MS = 250;
+/** The load generator has one file descriptor for each member of each running server. */
+const MAX_CONNECTIONS = 10_000;
 
-/** Measures one case on a new process of one server. */
-export async function measureCase(run: Run): Promise<Result> {
-  const { name, dir, workload, count } = run;
-  const server = await startAppServer(name, dir, setUpWrites(workload, count, workload.grows ? 0 : count));
-  const members = new Members(followingOf(run, server));
-  try {
-    const cost = await (workload.grows ? measureGrowth : measureChanges)(run, server, members);
-    const { failed, firstFailure } = members;
-    return { ...cost, failed, firstFailure, peakMib: residentMib(server).peak };
-  } finally {
-    members.close();
-    await end(server.child, 'SIGKILL');
+interface Subject {
+  readonly run: Run;
+  readonly server: AppServer;
+  readonly members: Members;
+  /** The last change that was written. */
+  change: number;
+  costs: Cost[];
+}
+
+/**
+ * Measures each run on a new process of its server, and returns the medians. If possible, the servers take turns, so that
+ * a change of the machine's speed affects all of them alike.
+ */
+export async function measureRuns(runs: readonly Run[]): Promise<Result[]> {
+  // One change of whole documents takes the original Metad so long that the other servers would cool down.
+  const mayTakeTurns =
+    runs.some(({ workload }) => workload.usesPatches) &&
+    runs.reduce((sum, { count }) => sum + count, 0) <= MAX_CONNECTIONS;
+  const results: Result[] = [];
+  for (const group of mayTakeTurns ? [runs] : runs.map((run) => [run]))
+    results.push(...(await measureTogether(group)));
+  return results;
+}
+
+async function measureTogether(runs: readonly Run[]): Promise<Result[]> {
+  await using started = new AsyncDisposableStack();
+  const subjects: Subject[] = [];
+  for (const run of runs) {
+    const { name, dir, workload, count } = run;
+    const server = await startAppServer(name, dir, setUpWrites(workload, count, workload.grows ? 0 : count));
+    started.defer(() => end(server.child, 'SIGKILL'));
+    const members = new Members(followingOf(run, server));
+    started.defer(() => members.close());
+    const subject: Subject = { run, server, members, change: 0, costs: [] };
+    if (workload.grows) subject.costs.push(await measureGrowth(run, server, members));
+    else await addMembers(subject);
+    subjects.push(subject);
   }
+  const changing = subjects.filter(({ run }) => !run.workload.grows);
+  for (const isWarmUp of [true, false]) await takeTurns(changing, isWarmUp);
+  return subjects.map(({ server, members: { failed, firstFailure }, costs }) => {
+    const medianOf = (figure: keyof Cost): number => median(costs.map((cost) => cost[figure]));
+    const [cpuMs, lastMs, bytes] = [medianOf('cpuMs'), medianOf('lastMs'), medianOf('bytes')];
+    return { cpuMs, lastMs, bytes, failed, firstFailure, peakMib: residentMib(server).peak };
+  });
 }
 
 function followingOf({ name, workload, count }: Run, { port }: AppServer): Following {
@@ -78,9 +114,7 @@ function followingOf({ name, workload, count }: Run, { port }: AppServer): Follo
   return { ...common, accept, query, sendsVersion, hasPrivateTokens: rules === 'private' };
 }
 
-/** Returns the medians for one changed value. */
-async function measureChanges(run: Run, server: AppServer, members: Members): Promise<Cost> {
-  const { workload, count, seconds, passes } = run;
+async function addMembers({ run: { workload, count }, server, members }: Subject): Promise<void> {
   const version = await server.version();
   for (let member = 0; member < count; member += 1) {
     await members.add(member, version);
@@ -88,24 +122,25 @@ async function measureChanges(run: Run, server: AppServer, members: Members): Pr
     if (workload.usesPatches && (member % 50 === 49 || member === count - 1)) await members.untilReady();
   }
   await server.clock.untilIdle();
-  let change = 0;
-  const repeat = async (atLeast: number): Promise<Cost[]> => {
-    const costs: Cost[] = [];
-    for (
-      const endsAt = performance.now() + 1000 * seconds;
-      costs.length < atLeast || performance.now() < endsAt;
-    ) {
-      change += 1;
-      costs.push(
-        await costOf(server, members, change, () => sentAt(server, changeWrite(workload, count, change))),
-      );
+}
+
+/** Replaces the costs of the subjects. Ends when each subject has had its seconds and its passes. */
+async function takeTurns(subjects: readonly Subject[], isWarmUp: boolean): Promise<void> {
+  const spentMs = new Map<Subject, number>();
+  const needsMore = (one: Subject): boolean =>
+    one.costs.length < (isWarmUp ? 1 : one.run.passes) || (spentMs.get(one) ?? 0) < 1000 * one.run.seconds;
+  for (const subject of subjects) subject.costs = [];
+  while (subjects.some(needsMore))
+    for (const subject of subjects) {
+      const { run, server, members } = subject;
+      const startedAt = performance.now();
+      do {
+        subject.change += 1;
+        const write = changeWrite(run.workload, run.count, subject.change);
+        subject.costs.push(await costOf(server, members, subject.change, () => sentAt(server, write)));
+      } while (performance.now() - startedAt < Math.min(TURN_MS, 1000 * run.seconds));
+      spentMs.set(subject, (spentMs.get(subject) ?? 0) + performance.now() - startedAt);
     }
-    return costs;
-  };
-  await repeat(1);
-  const costs = await repeat(passes);
-  const medianOf = (figure: keyof Cost): number => median(costs.map((cost) => cost[figure]));
-  return { cpuMs: medianOf('cpuMs'), lastMs: medianOf('lastMs'), bytes: medianOf('bytes') };
 }
 
 /** Returns the totals. Each member begins to poll when its entry has been written. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type Case, measureCase, type Result, type Run } from '../app-cluster/measurements.ts';
+import { type Case, measureRuns, type Result } from '../app-cluster/measurements.ts';
 import { EVENT_STREAM } from '../app-cluster/members.ts';
 import { defaultServers, type ServerName } from '../app-cluster/servers.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
@@ -39,18 +39,16 @@ export async function measureAppCluster(options: Options): Promise<void> {
   const tables = { 'one change': [] as string[][], 'all joins': [] as string[][] };
   for (const [title, workload] of selected(CASES, only))
     for (const count of new Set(members ?? defaultCountsOf(title, workload).map(scaled))) {
-      const results = new Map<ServerName, Result>();
-      for (const name of new Set(servers)) {
-        if (!runsOn(name, workload)) continue;
-        const run: Run = { ...options, dir: join(dir, `${title}-${count}`), name, workload, count };
-        const result = await measureCase(run).catch((cause: unknown) => {
-          throw new Error(`${title} with ${count} members failed on ${name}`, { cause });
-        });
-        results.set(name, result);
-        // The original Metad is known to miss changes, so its failures are only counted.
-        if (result.firstFailure !== null && name !== 'original')
-          console.log(`first failure of ${title} with ${count} members on ${name}: ${result.firstFailure}\n`);
-      }
+      const names = [...new Set(servers)].filter((name) => runsOn(name, workload));
+      const run = { ...options, dir: join(dir, `${title}-${count}`), workload, count };
+      const measured = await measureRuns(names.map((name) => ({ ...run, name }))).catch((cause: unknown) => {
+        throw new Error(`${title} with ${count} members failed`, { cause });
+      });
+      const results = new Map(names.map((name, i) => [name, measured[i] as Result]));
+      // The original Metad is known to miss changes, so its failures are only counted.
+      for (const [name, { firstFailure }] of results)
+        if (firstFailure !== null && name !== 'original')
+          console.log(`first failure of ${title} with ${count} members on ${name}: ${firstFailure}\n`);
       tables[workload.grows ? 'all joins' : 'one change'].push(...rowsOf(title, count, results));
     }
   const columns = [

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { MetadClient } from '@metad/metad-api/client';
-import { type Case, measureCase } from '../app-cluster/measurements.ts';
+import { type Case, measureRuns, type Run } from '../app-cluster/measurements.ts';
 import { startAppServer } from '../app-cluster/servers.ts';
 import { addressOf, changeWrite, setUpWrites } from '../app-cluster/workload.ts';
+import { median } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { urlOf } from '../fleet/servers.ts';
 import { end } from '../processes.mjs';
@@ -19,7 +20,8 @@ const CASES: Readonly<Record<string, (Case & { readonly count: number }) | null>
 };
 /** Their entries have 20,000 values. */
 const CLIENT_MEMBERS = 1334;
-const CLIENT_ROUNDS = 100;
+const CLIENT_TURNS = 10;
+const CHANGES_PER_TURN = 20;
 
 /** Compares the CPU time of patches with that of whole documents. */
 export async function measurePatches(options: SuiteOptions): Promise<void> {
@@ -27,39 +29,58 @@ export async function measurePatches(options: SuiteOptions): Promise<void> {
   const rows: string[][] = [];
   for (const [title, workload] of selected(CASES, options.only)) {
     const count = scaled(workload?.count ?? CLIENT_MEMBERS);
-    const times: number[] = [];
-    for (const usesPatches of [false, true]) {
-      const dir = join(options.dir, `${title}-${usesPatches}`);
-      if (workload === null) {
-        times.push(await measureClient(dir, count, usesPatches));
-        continue;
-      }
-      const run = { ...options, dir, count, workload: { ...workload, usesPatches } };
-      const { cpuMs, firstFailure } = await measureCase({ ...run, name: 'metad' });
-      if (firstFailure !== null) console.log(`first failure of ${title}: ${firstFailure}\n`);
-      times.push(cpuMs);
-    }
-    const [whole = 0, patch = 0] = times;
+    const run = { ...options, dir: join(options.dir, title), count };
+    const [whole = 0, patch = 0] = await (workload === null
+      ? measureClient(run)
+      : measureNodes(title, workload, run));
     rows.push([title, String(count), digits(whole, 1), digits(patch, 1), digits(patch / whole, 2)]);
   }
   printTable(['CPU ms for one write', 'members', 'whole documents', 'patches', 'ratio'], rows);
 }
 
-/** Returns the CPU time that the client library needs for one changed value. */
-async function measureClient(dir: string, count: number, usesPatches: boolean): Promise<number> {
+type Sized = SuiteOptions & { readonly count: number };
+
+/** Returns the CPU time that a node needs for one write: with whole documents, and with patches. */
+async function measureNodes(title: string, workload: Case, run: Sized): Promise<number[]> {
+  const runs = [false, true].map(
+    (usesPatches): Run => ({
+      ...run,
+      name: 'metad',
+      dir: `${run.dir}-${usesPatches}`,
+      workload: { ...workload, usesPatches },
+    }),
+  );
+  const results = await measureRuns(runs);
+  for (const { firstFailure } of results)
+    if (firstFailure !== null) console.log(`first failure of ${title}: ${firstFailure}\n`);
+  return results.map(({ cpuMs }) => cpuMs);
+}
+
+/** Like `measureNodes`, for the client library. The first half of the turns is the warm-up. */
+async function measureClient({ dir, count }: Sized): Promise<number[]> {
   const server = await startAppServer('metad', dir, setUpWrites({}, count));
   const headers = { 'X-Forwarded-For': addressOf(0) };
   const client = new MetadClient({ endpoints: [urlOf(server.port)], headers });
   const watch = client.watch('/self');
-  const times: number[] = [];
-  for (let change = 1; change <= 2 * CLIENT_ROUNDS; change += 1) {
-    await server.write(changeWrite({}, count, change));
-    const before = process.threadCpuUsage();
-    await (usesPatches ? watch.next() : client.get('/self'));
-    const { user, system } = process.threadCpuUsage(before);
-    times.push((user + system) / 1000);
-  }
+  const readers = [() => client.get('/self'), () => watch.next()].map((read) => ({
+    read,
+    times: [] as number[],
+  }));
+  let change = 0;
+  for (let turn = 0; turn < CLIENT_TURNS; turn += 1)
+    for (const { read, times } of readers) {
+      const costs: number[] = [];
+      while (costs.length < CHANGES_PER_TURN) {
+        change += 1;
+        await server.write(changeWrite({}, count, change));
+        const before = process.threadCpuUsage();
+        await read();
+        const { user, system } = process.threadCpuUsage(before);
+        costs.push((user + system) / 1000);
+      }
+      times.push(costs.reduce((sum, one) => sum + one) / CHANGES_PER_TURN);
+    }
   client.close();
   await end(server.child, 'SIGKILL');
-  return times.slice(CLIENT_ROUNDS).reduce((sum, one) => sum + one) / CLIENT_ROUNDS;
+  return readers.map(({ times }) => median(times.slice(CLIENT_TURNS / 2)));
 }

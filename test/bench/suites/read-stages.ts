@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type Case, measureCase } from '../app-cluster/measurements.ts';
+import { type Case, measureRuns, type Result } from '../app-cluster/measurements.ts';
 import { EVENT_STREAM } from '../app-cluster/members.ts';
 import { median } from '../cells.mjs';
 import { CpuClock } from '../cpu-clock.ts';
@@ -27,7 +27,9 @@ export async function measureReadStages(options: SuiteOptions): Promise<void> {
   const stages: [string, number][] = [];
   for (const [stage, workload] of Object.entries(WAKE_STAGES)) {
     const dir = join(options.dir, `wake-${stages.length}`);
-    const { cpuMs, firstFailure } = await measureCase({ ...options, dir, name: 'metad', workload, count });
+    const [{ cpuMs, firstFailure }] = (await measureRuns([
+      { ...options, dir, name: 'metad', workload, count },
+    ])) as [Result];
     if (firstFailure !== null) console.log(`first failure of "${stage}": ${firstFailure}\n`);
     stages.push([stage, (1000 * cpuMs) / count]);
   }
