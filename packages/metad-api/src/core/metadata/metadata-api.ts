@@ -416,7 +416,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   #finishWait(read: HeldRead, end: WaitEnd, problem: Problem | null): void {
     const { response, freshness } = read;
     if (problem !== null) response.send(this.#problemAfterWait(problem, PLAIN_TEXT));
-    else if (freshness === null) response.sendAfterGroup(this.#answerAfter(end, read));
+    else if (freshness === null) response.sendLater(this.#answerAfter(end, read));
     else response.send(this.#answerFresh(end, read, freshness));
   }
 

@@ -255,13 +255,13 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   /** Sends the response. A promise resolves to null if a long poll or a stream responds later. */
   send(answer: Answer | Promise<Answer | null>): void {
     if (answer instanceof Promise) {
-      this.sendAfterGroup(answer);
+      this.sendLater(answer);
       if (!this.#hasBegun) this.#guard?.start(this.#parts.permits, this);
     } else this.#send(answer);
   }
 
-  /** Sends the response of a request that has been waiting, after the other wakes of the scheduler's group. */
-  sendAfterGroup(answer: Answer | Promise<Answer | null>): void {
+  /** Never sends at once. At the end of a long poll, the other wakes of the scheduler's group therefore go first. */
+  sendLater(answer: Answer | Promise<Answer | null>): void {
     Promise.resolve(answer)
       .then((ready) => this.#send(ready))
       .catch((error) => this.fail(error));
