@@ -12,18 +12,20 @@ import { trustedIds } from '../learner.ts';
  */
 export async function agreedContent(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   await cluster.converged(trustedIds(cluster, cluster.runningIds));
-  const readAll = async () => {
-    const [first, ...others] = await Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
-    if (first === undefined) throw new Error('there is no node');
-    for (const other of others) {
-      if (first.text === other.text) continue;
-      const keys = new Set([...first.content.keys(), ...other.content.keys()]);
-      const different = [...keys].filter((key) => first.content.get(key) !== other.content.get(key));
-      throw new Error(`nodes ${first.id} and ${other.id} differ in the keys [${different}]`);
-    }
-    return others.every(({ version }) => version === first.version) && first.content;
-  };
-  return (await readAll()) || (await waitUntil(readAll, 'all nodes at one version'));
+  const [first, ...others] = await waitUntil(async () => {
+    const states = await Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
+    const versions = new Set(states.map(({ version }) => version));
+    const texts = new Set(states.map(({ text }) => text));
+    return (versions.size === 1 || texts.size > 1) && states;
+  }, 'all nodes at one version');
+  if (first === undefined) throw new Error('there is no node');
+  for (const other of others) {
+    if (first.text === other.text) continue;
+    const keys = new Set([...first.content.keys(), ...other.content.keys()]);
+    const different = [...keys].filter((key) => first.content.get(key) !== other.content.get(key));
+    throw new Error(`nodes ${first.id} and ${other.id} differ in the keys [${different}]`);
+  }
+  return first.content;
 }
 
 async function contentOf(cluster: Cluster, id: number) {
