@@ -98,8 +98,11 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
   }
 
   open(opening: readonly string[], requestId: string): EventSink {
-    this.#outgoing.writeHead(200, [...opening, REQUEST_ID_HEADER, requestId]);
-    return new NodeSink(this.#outgoing);
+    const outgoing = this.#outgoing.writeHead(200, [...opening, REQUEST_ID_HEADER, requestId]);
+    // HTTP/1.0 has no chunks, and a pipelined response has no socket until the previous response has ended.
+    if (!outgoing.chunkedEncoding || outgoing.socket === null) return new NodeSink(outgoing);
+    outgoing.flushHeaders();
+    return new ChunkedSink(outgoing, outgoing.socket);
   }
 }
 
@@ -183,4 +186,40 @@ export class NodeSink implements EventSink {
   destroy(): void {
     this.#outgoing.destroy();
   }
+}
+
+/** Writes the chunks of a response to its socket. `ServerResponse.write` would add about an eighth to the cost of an event. */
+class ChunkedSink extends NodeSink {
+  readonly #outgoing: ServerResponse;
+  readonly #socket: Socket;
+
+  constructor(outgoing: ServerResponse, socket: Socket) {
+    super(outgoing);
+    this.#outgoing = outgoing;
+    this.#socket = socket;
+  }
+
+  override write(chunk: string | Buffer): boolean {
+    const socket = this.#socket;
+    if (this.#outgoing.writableEnded || !socket.writable) return false;
+    // An empty chunk would end the response.
+    if (chunk.length === 0) return true;
+    const size = `${Buffer.byteLength(chunk).toString(16)}\r\n`;
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(uncork, socket);
+    }
+    if (typeof chunk === 'string') return socket.write(`${size}${chunk}\r\n`);
+    socket.write(size);
+    socket.write(chunk);
+    return socket.write('\r\n');
+  }
+
+  override onceWritable(listener: () => void): void {
+    this.#socket.once('drain', listener);
+  }
+}
+
+function uncork(socket: Socket): void {
+  socket.uncork();
 }

@@ -1,7 +1,10 @@
 import { type RequestListener, request } from 'node:http';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
+import { accountOfPeer } from '../../../src/core/http/api-request.ts';
+import { NodeExchange } from '../../../src/core/http/node-http.ts';
 import { listening } from '../../support/listening.ts';
 import { TestNode } from '../../support/test-node.ts';
 
@@ -51,6 +54,45 @@ async function exchange(port: number, text: string): Promise<string> {
 const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
 
 const door = (node: TestNode): RequestListener => node.apps.metadataListener;
+
+describe('an event stream over a connection', () => {
+  const LAST = 'HTTP/1.1 200 OK';
+  const pieces = ['Zürich 北京 😀', '', Buffer.from('é'), Buffer.alloc(0), 'x'.repeat(300)];
+  const chunked = `13\r\nZürich 北京 😀\r\n2\r\né\r\n12c\r\n${'x'.repeat(300)}\r\n0\r\n\r\n`;
+  const get = (path, version = '1.1') => `GET ${path} HTTP/${version}\r\nHost: localhost\r\n\r\n`;
+
+  test.for([
+    ['alone', get('/events'), chunked],
+    ['behind another request', get('/slow') + get('/events'), chunked],
+    ['in HTTP/1.0', get('/events', '1.0'), pieces.join('')],
+  ])('has the right bytes %s', async ([, requests, body]) => {
+    const port = await serve((incoming, outgoing) => {
+      if (incoming.url === '/slow') return void setImmediate(() => outgoing.end('slow'));
+      const sink = new NodeExchange(incoming, outgoing, accountOfPeer).open(['Connection', 'close'], 'id');
+      for (const piece of pieces) sink.write(piece);
+      sink.end();
+    });
+    const socket = connect(port, '127.0.0.1');
+    socket.write(requests);
+    const last = (await text(socket)).split(LAST).at(-1);
+    expect(last.slice(last.indexOf('\r\n\r\n') + 4)).toBe(body);
+  });
+
+  test('is blocked until its client reads', async () => {
+    const [blocked, writable] = [Promise.withResolvers(), Promise.withResolvers()];
+    const port = await serve((incoming, outgoing) => {
+      const sink = new NodeExchange(incoming, outgoing, accountOfPeer).open([], 'id');
+      blocked.resolve(!sink.write(Buffer.alloc(32 * 1024 * 1024)));
+      sink.onceWritable(() => writable.resolve(socket.bytesRead));
+    });
+    const socket = connect(port, '127.0.0.1');
+    socket.write(get('/events'));
+    expect(await blocked.promise).toBe(true);
+    socket.resume();
+    expect(await writable.promise).toBeGreaterThan(16 * 1024 * 1024);
+    socket.destroy();
+  });
+});
 
 describe('the metadata API over a connection', () => {
   test('joins repeated headers', async () => {
