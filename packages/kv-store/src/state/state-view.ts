@@ -145,7 +145,10 @@ export class StateView {
     path: string,
     page: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
-    const { firstPage, nextPage } = this.#open().trees[tree];
+    const { leaf, firstPage, nextPage } = this.#open().trees[tree];
+    // A patch requests each changed leaf in this way, and a lookup costs half as much as a page.
+    const own = page.after === null && page.limit === 1 ? leaf.get(path) : undefined;
+    if (own !== undefined) return this.#leavesOf([own]);
     const { from, to } = rangeBelow(path);
     if (page.after === null) return this.#leavesOf(firstPage.all(path, from, to, page.limit));
     const isWithin = page.after !== path && isAtOrBelow(page.after, path);
@@ -422,6 +425,7 @@ function prepareTree(db: Database.Database, table: TreeName) {
   const leaves = `${shown} AND path = ? UNION ALL ${shown} AND path >= ? AND path < ? ORDER BY path`;
   return {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
+    leaf: db.prepare<[path: string], TreeRow>(`${shown} AND path = ?`).raw(),
     leaves: db.prepare<[path: string, from: string, to: string], TreeRow>(leaves).raw(),
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
     firstPage: db

@@ -435,5 +435,6 @@ test('leaves can be read in pages', () => {
     ]);
     expect([page('/b', null), page('/b', '/b'), page('/none', null)]).toEqual([['/b'], [], []]);
     expect([page('/a', '/a/c'), page('/b', null, 0)]).toEqual([[], []]);
+    expect([page('/b', null, 1), page('/none', null, 1)]).toEqual([['/b'], []]);
   });
 });
