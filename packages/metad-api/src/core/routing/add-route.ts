@@ -49,7 +49,7 @@ export function isAdded(declared: RouteConfig | undefined): boolean {
 }
 
 function checksOf({ request: { query, params, headers, body } = {} }: RouteConfig): Check[] {
-  const names = namesIn(headers);
+  const [parameters, names] = [namesIn(query), namesIn(headers)];
   const headersIn = (c: PortContext) => {
     const http = c.get('http');
     let found = NOTHING;
@@ -60,8 +60,8 @@ function checksOf({ request: { query, params, headers, body } = {} }: RouteConfi
     return found;
   };
   return [
-    namesIn(query).includes('consistency') ? admitLocalRead : null,
-    checkOf('query', query, queryIn),
+    parameters.includes('consistency') ? admitLocalRead : null,
+    checkOf('query', query, (c) => queryIn(c, parameters)),
     checkOf('param', params, (c) => c.req.param()),
     checkOf('header', headers, headersIn),
     checkOf('json', Object(body?.content['application/json']).schema, (c) => c.req.valid('json' as never)),
@@ -90,8 +90,13 @@ function checkOf(
 }
 
 /** A repeated parameter is a list. */
-function queryIn(c: PortContext): Record<string, unknown> {
-  if (c.get('search') === null) return NOTHING;
-  const entries = Object.entries(c.req.queries());
-  return Object.fromEntries(entries.map(([name, all]) => [name, all?.length === 1 ? all[0] : all]));
+function queryIn(c: PortContext, names: readonly string[]): Record<string, unknown> {
+  const search = c.get('search');
+  if (search === null) return NOTHING;
+  const query: Record<string, unknown> = {};
+  for (const name of names) {
+    const all = search.getAll(name);
+    if (all.length > 0) query[name] = all.length === 1 ? all[0] : all;
+  }
+  return query;
 }
