@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { writeOf } from '@metad/kv-store';
-import type { LeaseId } from '@metad/kv-store/internal';
+import type { LeaseId, StoredLease } from '@metad/kv-store/internal';
 import type { Problem } from '../../core/http/problem.ts';
 import type { ManageParts } from '../../core/manage/base/common.ts';
 import { leaseLost } from '../../core/manage/write/conflicts.ts';
@@ -8,6 +7,10 @@ import { problemOf } from '../../core/manage/write/write-problems.ts';
 
 /** A log entry costs as much as dozens of renewals, and a holder renews long before its lease ends. */
 const GATHER_MS = 20;
+/** A batch of only long leases stays open for this long, unless no renewal arrives for `GATHER_MS`. */
+const MAX_GATHER_MS = 100;
+const LONG_LEASE_MS = 10_000;
+const MAX_KNOWN_LEASES = 100_000;
 /** Keeps an entry short enough for the consensus thread. */
 const MAX_BATCH = 250;
 
@@ -15,25 +18,41 @@ const MAX_BATCH = 250;
 export type Renew = (id: LeaseId) => Promise<Problem | null>;
 
 /** Returns a function that renews leases in batches. A batch does not wait for earlier ones, so none pile up in an outage. */
-export function batchRenewals({ replica, feed }: ManageParts): Renew {
-  let open: { readonly leases: LeaseId[]; readonly problems: Promise<(Problem | null)[]> } | null = null;
+export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
+  /** The tokens of long leases, from earlier renewals. Reading each lease in advance would need a transaction. */
+  const longTokens = new Set<number>();
+  const note = ({ token, ttlMs }: StoredLease): null => {
+    if (longTokens.size >= MAX_KNOWN_LEASES) longTokens.clear();
+    if (ttlMs >= LONG_LEASE_MS) longTokens.add(token);
+    return null;
+  };
   const replicate = async (leases: readonly LeaseId[]) => {
-    await sleep(GATHER_MS);
-    if (open?.leases === leases) open = null;
     const outcome = await replica.propose(writeOf([{ type: 'renewLeases', leases }]));
     if (outcome.type !== 'applied') return leases.map(() => problemOf(outcome, { operations: [] }, false));
     // A lease that has ended never returns. So a lease that is held now was also held when the entry was applied.
     return feed.read((view) => {
-      const { clock } = view.leases();
-      return leases.map((id) => (view.leases().held(id, clock) ? null : leaseLost(id.name)));
+      const leaseClock = view.leases().clock;
+      return leases.map((id) => {
+        const lease = view.leases().held(id, leaseClock);
+        return lease === undefined ? leaseLost(id.name) : note(lease);
+      });
     });
   };
+  let leases: LeaseId[] = [];
+  let problems = Promise.withResolvers<(Problem | null)[]>();
+  let timer: NodeJS.Timeout | undefined;
+  let mayGrowUntil = 0;
+  const close = (): void => {
+    clearTimeout(timer);
+    problems.resolve(replicate(leases));
+    [leases, problems] = [[], Promise.withResolvers()];
+  };
   return async (id) => {
-    if (open === null || open.leases.length >= MAX_BATCH) {
-      const leases: LeaseId[] = [];
-      open = { leases, problems: replicate(leases) };
-    }
-    const at = open.leases.push(id) - 1;
-    return (await open.problems)[at] as Problem | null;
+    const [at, { promise }, now] = [leases.push(id) - 1, problems, clock.now()];
+    if (at === 0) [timer, mayGrowUntil] = [setTimeout(close, GATHER_MS), now + MAX_GATHER_MS - GATHER_MS];
+    if (!longTokens.has(id.token)) mayGrowUntil = 0;
+    if (leases.length === MAX_BATCH) close();
+    else if (now < mayGrowUntil) timer?.refresh();
+    return (await promise)[at] as Problem | null;
   };
 }

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { LEASES_LEVEL } from '@metad/kv-store/internal';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import type { AcquiredBody, Lease } from '../../../src/client/managed-leases.ts';
 import type { ProposeOutcome } from '../../../src/core/replica.ts';
@@ -115,10 +115,47 @@ test('concurrent renewals share log entries, and each gets its own result', asyn
   const statuses = [1, 2, 1, 2, 1, 2].map((token) => port.status(`PUT /v1/leases/l?token=${token}`));
   expect(await Promise.all(statuses)).toEqual([200, 412, 200, 412, 200, 412]);
   const { replica } = port.node;
-  const renew = batchRenewals({ replica, feed: replica.state } as never);
+  const renew = batchRenewals({ replica, feed: replica.state, clock: port.node.clock } as never);
   const before = replica.writes.length;
   await Promise.all(Array.from({ length: 300 }, () => renew({ name: '/l', token: 1 })));
   expect(replica.writes.length - before).toBe(2);
+});
+
+test.for([
+  ['a pause ends a batch', { 0: 'long', 15: 'long', 36: 'long' }, { 35: 2, 56: 1 }],
+  ['a short lease waits at most 20 ms', { 0: 'long', 10: 'long', 25: 'short', 28: 'long' }, { 30: 4 }],
+  ['a lease is short until its first renewal', { 0: 'new', 10: 'long' }, { 20: 2 }],
+  [
+    'a long lease waits at most 100 ms',
+    Object.fromEntries(Array.from({ length: 11 }, (_, i) => [i * 10 + 9, 'long'])),
+    { 99: 9, 129: 2 },
+  ],
+])('%s', async ([, arrivals, expected]) => {
+  const port = ManagePort.open(LEASES_LEVEL);
+  const leases = {
+    short: await acquire(port, '/short', { ttl: 9.9 }),
+    long: await acquire(port, '/long'),
+    new: await acquire(port, '/new'),
+  };
+  const { replica } = port.node;
+  let now = 0;
+  const renew = batchRenewals({ replica, feed: replica.state, clock: { now: () => now } } as never);
+  await Promise.all([leases.short, leases.long].map(renew));
+  const [sizes, renewals] = [{}, []];
+  const propose = replica.propose.bind(replica);
+  vi.spyOn(replica, 'propose').mockImplementation((write) => {
+    sizes[now] = write.operations[0].leases.length;
+    return propose(write);
+  });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  for (; now < 200; now += 1) {
+    vi.advanceTimersByTime(1);
+    if (now in arrivals) renewals.push(renew(leases[arrivals[now]]));
+  }
+  vi.useRealTimers();
+  expect(sizes).toEqual(expected);
+  expect(new Set(await Promise.all(renewals))).toEqual(new Set([null]));
 });
 
 test('a renewal does not wait for an earlier one that hangs', async () => {
