@@ -240,12 +240,13 @@ interface PartPatch {
 function answerOf(found: readonly PartPatch[], { answers, version }: SharedReads): Answer {
   let key = '';
   for (const { part, patch } of found) key += `${patch.id}${part.at}//`;
-  const known = answers.get(key);
+  const isShared = found.every(({ patch }) => patch.id !== null);
+  const known = isShared ? answers.get(key) : undefined;
   if (known !== undefined) return known;
   const bodies = new Map<string, Body>();
   for (const { part, patch } of found) if (!part.isRoot) bodies.set(part.at, patch.body);
   const answer = patchAnswer(bodies, found.find(({ part }) => part.isRoot)?.patch.body ?? null, version);
-  answers.set(key, answer, 4 * OVERHEAD + key.length + answer.length);
+  if (isShared) answers.set(key, answer, 4 * OVERHEAD + key.length + answer.length);
   return answer;
 }
 

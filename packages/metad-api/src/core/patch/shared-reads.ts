@@ -2,9 +2,12 @@ import type { Leaf, Version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
 import type { LeafPages } from '../view/leaf-reader.ts';
+import { hashOf } from '../wait/change-stamps.ts';
 
 /** The capacity of each cache. */
 const MAX_CHARACTERS = 8 * 1024 * 1024;
+const ALWAYS_CACHED = 128;
+const MAX_REQUESTED = 200_000;
 /** The estimated memory of a page or a leaf, besides its text. */
 export const OVERHEAD = 64;
 
@@ -29,7 +32,8 @@ class Memo<V> {
 
 /** The leaves of a source that have changed since a version, and whether each one existed then. Some may be forbidden. */
 export interface SharedChanges {
-  readonly id: number;
+  /** Null unless the changes are cached. Nothing that is derived from them is then cached either. */
+  readonly id: number | null;
   readonly leaves: readonly (readonly [leaf: string, didExist: boolean])[];
   /** Whether a patch of these changes was cached under a description of the rules. */
   hasPatchOfRules: boolean;
@@ -37,7 +41,8 @@ export interface SharedChanges {
 
 /** The rendered edits of one source. */
 export interface SourcePatch {
-  readonly id: number;
+  /** Null unless the patch is cached. */
+  readonly id: number | null;
   readonly body: Body;
   readonly length: number;
   /** Infinite if the edits exceed the limits. */
@@ -62,10 +67,21 @@ export class SharedReads {
   /** Numbers the changes and the patches, for the keys of what is derived from them. */
   lastId = 0;
   readonly pages = new Memo<Leaf[]>();
+  readonly #requested = new Set<number>();
 
   constructor(view: StateView) {
     this.version = view.version();
     this.erasedAt = Number(view.setting(ERASED_SETTING) ?? 0);
+  }
+
+  /**
+   * Whether to cache a few changed leaves. If one write changes the own entries of thousands of clients, caching them would
+   * cost more than finding them. Beyond the first keys, a key is therefore cached only when its hash is seen again.
+   */
+  isWorthCaching(key: string): boolean {
+    const { size } = this.#requested;
+    if (size >= MAX_REQUESTED) this.#requested.clear();
+    return this.lastId < ALWAYS_CACHED || this.#requested.add(hashOf(key, 0)).size === size;
   }
 }
 
@@ -74,17 +90,17 @@ export class SharedPages implements LeafPages {
   readonly shared: SharedReads;
   /** Whether a patch or a page was not cached. */
   hasMissed = false;
-  readonly #view: LeafPages | null;
+  readonly view: LeafPages | null;
 
   /** The view must have the version of `shared`. */
   constructor(shared: SharedReads, view: LeafPages | null) {
     this.shared = shared;
-    this.#view = view;
+    this.view = view;
   }
 
   /** Whether something was missed without a view to read it from. Any result is then wrong. */
   get isIncomplete(): boolean {
-    return this.hasMissed && this.#view === null;
+    return this.hasMissed && this.view === null;
   }
 
   leavesPage(...[tree, path, page]: Parameters<LeafPages['leavesPage']>): Leaf[] {
@@ -92,8 +108,8 @@ export class SharedPages implements LeafPages {
     const known = this.shared.pages.get(key);
     if (known !== undefined) return known;
     this.hasMissed = true;
-    if (this.#view === null) return [];
-    const leaves = this.#view.leavesPage(tree, path, page);
+    if (this.view === null) return [];
+    const leaves = this.view.leavesPage(tree, path, page);
     const size = leaves.reduce((sum, [leaf, value]) => sum + OVERHEAD + leaf.length + value.length, 0);
     this.shared.pages.set(key, leaves, OVERHEAD + key.length + size);
     return leaves;

@@ -56,15 +56,15 @@ export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null 
   if (known !== undefined) return leaves.length > FEW_LEAVES ? keep(keyOfRules(), known) : known;
   pages.hasMissed = true;
   if (pages.isIncomplete) return null;
-  const difference = new Difference(part, access, pages);
+  const difference = new Difference(part, access, id === null ? (pages.view ?? pages) : pages);
   const isFound =
     readable.length <= PATCH_LIMITS.maxLeaves &&
     finishWithin(difference.find(new Map(readable)), MAX_STEPS_AT_ONCE)?.isOverLimit === false;
   const values = [...difference.edits.values()];
   const body = isFound ? renderEdits(difference.edits, part.isRoot === true) : '';
   shared.lastId += 1;
-  return keep(difference.dependsOnOtherLeaves ? keyOfRules() : keyOfLeaves, {
-    id: shared.lastId,
+  const patch = {
+    id: id === null ? null : shared.lastId,
     body,
     length: bytesIn(body),
     edits: isFound ? values.length : Number.POSITIVE_INFINITY,
@@ -72,7 +72,8 @@ export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null 
     steps: difference.steps + leaves.length / (4 * MAX_STEP_LEAVES),
     isReplacement: difference.edits.has(ROOT),
     isSmaller: values.includes(null) ? null : true,
-  });
+  };
+  return id === null ? patch : keep(difference.dependsOnOtherLeaves ? keyOfRules() : keyOfLeaves, patch);
 }
 
 function changesOf(part: Part, { access, since, feed, pages: { shared } }: Reading): SharedChanges {
@@ -89,6 +90,8 @@ function changesOf(part: Part, { access, since, feed, pages: { shared } }: Readi
     if (!existed.has(leaf) && !(hidesSelf && isAtOrBelow(leaf, SELF))) existed.set(leaf, !hasAppeared);
     return false;
   });
+  if (existed.size <= FEW_LEAVES && !shared.isWorthCaching(key))
+    return { id: null, leaves: [...existed], hasPatchOfRules: false };
   shared.lastId += 1;
   const changes = { id: shared.lastId, leaves: [...existed], hasPatchOfRules: false };
   shared.changes.set(key, changes, key.length + OVERHEAD * (1 + existed.size));

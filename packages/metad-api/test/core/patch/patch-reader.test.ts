@@ -236,10 +236,13 @@ test('members with private keys share one read of a changed value, however large
   pages.mockRestore();
 });
 
-/** 40 members with 20 values each. Returns a function that reads the next patch of each member. */
-async function membersWith(grantOf: (own: string) => { mapping: object; rules?: Record<string, number> }) {
+/** Members with 20 values each. Returns a function that reads the next patch of each member. */
+async function membersWith(
+  grantOf: (own: string) => { mapping: object; rules?: Record<string, number> },
+  length = 40,
+) {
   const node = new TestNode();
-  const ids = Array.from({ length: 40 }, (_, i) => `10.1.1.${i}`);
+  const ids = Array.from({ length }, (_, i) => `10.1.1.${i}`);
   const each = (value: (id: string) => unknown) => Object.fromEntries(ids.map((id) => [id, value(id)]));
   await node.write(
     'PUT',
@@ -289,6 +292,24 @@ test('a patch looks only at its own leaves of a write for many guests', async ()
   expect(await patches()).toEqual(Object.values(each((token) => ({ own: { token } }))));
   expect(lookups).toBeGreaterThan(40);
   expect(lookups).toBeLessThan((40 * 40) / 2);
+});
+
+test('when a write changes too many entries to cache them, each member gets its own, and they share the rest', async () => {
+  const { node, ids, each, patches } = await membersWith(
+    (own) => ({
+      mapping: { own, ...(Number(own.split('.')[3]) >= 150 && { first: '/hosts/10.1.1.0/list' }) },
+    }),
+    200,
+  );
+  const tokens = each((id) => ({ token: `北京 ${id}` }));
+  await node.write('PUT', '/v1/data/hosts', tokens);
+  await node.write('PUT', '/v1/data/hosts/10.1.1.0/list/0', 'é');
+  const pages = vi.spyOn(StateView.prototype, 'leavesPage');
+  const found = await patches();
+  expect(found.slice(1)).toEqual(
+    ids.map((id, i) => ({ own: tokens[id], ...(i >= 150 && { first: { 0: 'é' } }) })).slice(1),
+  );
+  expect(pages.mock.calls.filter(([, path]) => path === '/hosts/10.1.1.0/list/0').length).toBeLessThan(4);
 });
 
 test('members with private keys share the difference of a branch, except for what only one may read', async () => {
