@@ -41,8 +41,8 @@ const STALL_MS = 2000;
 const STALL_CPU_SHARE = 0.05;
 /** How long each server runs before the next one gets its turn. */
 const TURN_MS = 250;
-/** The load generator has one file descriptor for each member of each running server. */
-const MAX_CONNECTIONS = 10_000;
+/** The load generator has one file descriptor for each member of each running server, and may be limited to 20,000. */
+const MAX_CONNECTIONS = 19_800;
 
 interface Subject {
   readonly run: Run;
