@@ -15,19 +15,25 @@ import { CpuClock } from './cpu-clock.ts';
 import { etcdVersion, startEtcd } from './etcd.mjs';
 
 const LEASES = Number(process.argv[2] ?? 10_000);
-/** A batch of renewals is at most as large as the number of connections. */
-const CONNECTIONS = [64, 256];
+/** At the steady rate, 10,000 leases of 20 s are renewed as often as our clients do it. */
+const LOADS: Record<string, (renewals: readonly Action[]) => Promise<void>> = {
+  '2,000 per second': (renewals) => paced(renewals, 2000),
+  '64 busy connections': (renewals) => inParallel(renewals, 64),
+  '256 busy connections': (renewals) => inParallel(renewals, 256),
+};
 const WARM_UP_ROUNDS = 2;
 const ROUNDS = 3;
 const WARM_UP_LOCKS = 500;
 const TAKEOVERS = 41;
-/** Longer than the 100 ms that etcd needs to start a watch, which would otherwise delay its takeover. */
-const HOLD_MS = 150;
-const TTL = 3600;
+/** How long the next client has waited at the release. etcd needs up to 100 ms to start a watch. */
+const WAITS_MS = [20, 150];
+/** The two servers take turns, so each of 10,000 leases is renewed every 10 s at the steady rate. */
+const TTL = (40 * Math.max(LEASES, 10_000)) / 10_000;
 
 type Action = () => Promise<unknown>;
 
 interface Subject {
+  readonly name: string;
   readonly pids: readonly (number | undefined)[];
   /** Resolves to the function that renews the lease. */
   readonly grant: () => Promise<Action>;
@@ -57,39 +63,74 @@ async function inParallel(actions: readonly Action[], connections = 256): Promis
   await Promise.all(Array.from({ length: connections }, work));
 }
 
-async function measure(name: string, { pids, grant, lock }: Subject): Promise<void> {
-  const renewals: Action[] = [];
-  await inParallel(Array.from({ length: LEASES }, () => async () => renewals.push(await grant())));
-  for (let round = 0; round < WARM_UP_ROUNDS; round += 1) await inParallel(renewals);
-  const clocks = pids.map((pid) => new CpuClock({ pid }));
-  const cpuMs = () => clocks.reduce((sum, clock) => sum + clock.ms(), 0);
-  for (const connections of CONNECTIONS) {
-    const costs: number[] = [];
-    while (costs.length < ROUNDS) {
-      const before = cpuMs();
-      await inParallel(renewals, connections);
-      costs.push(((cpuMs() - before) / LEASES) * 1000);
-    }
-    console.log(
-      `${name}: ${median(costs).toFixed(0)} µs of CPU time per renewal, ${connections} connections`,
-    );
+/** Starts the actions at a steady rate, whether or not the earlier ones have finished. */
+async function paced(actions: readonly Action[], perSecond: number): Promise<void> {
+  const startedAt = performance.now();
+  const started: Promise<unknown>[] = [];
+  for (const action of actions) {
+    const waitMs = startedAt + (started.length * 1000) / perSecond - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
+    started.push(action());
   }
-  for (let round = 0; round < WARM_UP_LOCKS; round += 1) await (await lock())();
-  const takeovers: number[] = [];
-  for (let release = await lock(); takeovers.length < TAKEOVERS;) {
-    const waiting = lock();
-    await sleep(HOLD_MS);
-    const releasedAt = performance.now();
-    const released = release();
-    release = await waiting;
-    takeovers.push(performance.now() - releasedAt);
-    await released;
-  }
-  console.log(`${name}: median takeover ${median(takeovers).toFixed(1)} ms`);
+  await Promise.all(started);
 }
 
-const cluster = new Cluster();
-try {
+/** Prints the median of each subject. The subjects take turns, because the speed of a machine drifts. */
+async function compare<S extends Subject>(
+  subjects: readonly S[],
+  { title, rounds }: { readonly title: string; readonly rounds: number },
+  measure: (subject: S) => Promise<number>,
+): Promise<void> {
+  const samples = subjects.map((): number[] => []);
+  for (let round = 0; round < rounds; round += 1)
+    for (const [i, subject] of subjects.entries()) samples[i]?.push(await measure(subject));
+  const figures = subjects.map(({ name }, i) => `${name} ${median(samples[i]).toPrecision(3)}`);
+  console.log(`${title}: ${figures.join(', ')}`);
+}
+
+async function measureRenewals(subjects: readonly Subject[]): Promise<void> {
+  const holders = subjects.map((subject) => ({ ...subject, renewals: [] as Action[] }));
+  for (const { grant, renewals } of holders)
+    await inParallel(Array.from({ length: LEASES }, () => async () => renewals.push(await grant())));
+  for (let round = 0; round < WARM_UP_ROUNDS; round += 1)
+    for (const { renewals } of holders) await inParallel(renewals);
+  for (const [load, run] of Object.entries(LOADS))
+    await compare(
+      holders,
+      { title: `µs of CPU time per renewal, ${load}`, rounds: ROUNDS },
+      async (holder) => {
+        const clocks = holder.pids.map((pid) => new CpuClock({ pid }));
+        const cpuMs = () => clocks.reduce((sum, clock) => sum + clock.ms(), 0);
+        const before = cpuMs();
+        await run(holder.renewals);
+        return ((cpuMs() - before) / LEASES) * 1000;
+      },
+    );
+}
+
+async function measureTakeovers(subjects: readonly Subject[]): Promise<void> {
+  for (const { lock } of subjects)
+    for (let round = 0; round < WARM_UP_LOCKS; round += 1) await (await lock())();
+  for (const waitMs of WAITS_MS)
+    await compare(
+      subjects,
+      { title: `ms until a takeover, after a wait of ${waitMs} ms`, rounds: TAKEOVERS },
+      async ({ lock }) => {
+        const release = await lock();
+        const waiting = lock();
+        await sleep(waitMs);
+        const releasedAt = performance.now();
+        const released = release();
+        const releaseNext = await waiting;
+        const ms = performance.now() - releasedAt;
+        await released;
+        await releaseNext();
+        return ms;
+      },
+    );
+}
+
+async function metadIn(cluster: Cluster): Promise<Subject> {
   await cluster.form(3);
   await untilHighestLevel(cluster);
   const port = cluster.node(await cluster.leader()).ports.manage;
@@ -97,41 +138,45 @@ try {
     const { token } = await call<{ token: number }>(port, 'POST', path, { ttl: TTL, wait: 60 });
     return () => call(port, method, `${path}?token=${token}`);
   };
-  await measure('metad', {
+  return {
+    name: 'metad',
     pids: cluster.ids.map((id) => cluster.process(id).pid),
     // Real holders do not renew in the order of the leases' names.
     grant: () => acquire(`/v1/leases/l/${randomUUID()}`, 'PUT'),
     lock: () => acquire('/v1/leases/lock', 'DELETE'),
-  });
-} finally {
-  await cluster.close();
+  };
 }
 
-if (etcdVersion() !== null) {
-  const folder = mkdtempSync(join(tmpdir(), 'metad-bench-'));
-  const etcd = await startEtcd(folder);
-  const post = <T>(path: string, body: unknown) => call<T>(etcd.leader.client, 'POST', `/v3/${path}`, body);
+function etcdIn({ leader, children }: Awaited<ReturnType<typeof startEtcd>>): Subject {
+  const post = <T>(path: string, body: unknown) => call<T>(leader.client, 'POST', `/v3/${path}`, body);
   const grant = () => post<{ ID: string }>('lease/grant', { TTL });
-  try {
-    await measure(`${etcdVersion()}`, {
-      pids: etcd.children.map(({ pid }) => pid),
-      grant: () =>
-        grant().then(
-          ({ ID }) =>
-            () =>
-              post('lease/keepalive', { ID }),
-        ),
-      async lock() {
-        const { key } = await post<{ key: string }>('lock/lock', {
-          name: btoa('lock'),
-          lease: (await grant()).ID,
-        });
-        return () => post('lock/unlock', { key });
-      },
-    });
-  } finally {
-    await etcd.stop();
-    rmSync(folder, { recursive: true });
-  }
+  return {
+    name: `${etcdVersion()}`.replace(' Version:', ''),
+    pids: children.map(({ pid }) => pid),
+    async grant() {
+      const { ID } = await grant();
+      return () => post('lease/keepalive', { ID });
+    },
+    async lock() {
+      const { key } = await post<{ key: string }>('lock/lock', {
+        name: btoa('lock'),
+        lease: (await grant()).ID,
+      });
+      return () => post('lock/unlock', { key });
+    },
+  };
 }
-agent.destroy();
+
+const cluster = new Cluster();
+const folder = mkdtempSync(join(tmpdir(), 'metad-bench-'));
+const etcd = etcdVersion() === null ? null : await startEtcd(folder);
+try {
+  const subjects = [await metadIn(cluster), ...(etcd === null ? [] : [etcdIn(etcd)])];
+  await measureTakeovers(subjects);
+  await measureRenewals(subjects);
+} finally {
+  await cluster.close();
+  await etcd?.stop();
+  rmSync(folder, { recursive: true });
+  agent.destroy();
+}
