@@ -56,12 +56,11 @@ const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
 const door = (node: TestNode): RequestListener => node.apps.metadataListener;
 
 describe('an event stream over a connection', () => {
-  const LAST = 'HTTP/1.1 200 OK';
   const pieces = ['Zürich 北京 😀', '', Buffer.from('é'), Buffer.alloc(0), 'x'.repeat(300)];
   const chunked = `13\r\nZürich 北京 😀\r\n2\r\né\r\n12c\r\n${'x'.repeat(300)}\r\n0\r\n\r\n`;
-  const get = (path, version = '1.1') => `GET ${path} HTTP/${version}\r\nHost: localhost\r\n\r\n`;
+  const get = (path: string, version = '1.1') => `GET ${path} HTTP/${version}\r\nHost: localhost\r\n\r\n`;
 
-  test.for([
+  test.for<[string, string, string]>([
     ['alone', get('/events'), chunked],
     ['behind another request', get('/slow') + get('/events'), chunked],
     ['in HTTP/1.0', get('/events', '1.0'), pieces.join('')],
@@ -74,7 +73,7 @@ describe('an event stream over a connection', () => {
     });
     const socket = connect(port, '127.0.0.1');
     socket.write(requests);
-    const last = (await text(socket)).split(LAST).at(-1);
+    const last = (await text(socket)).split('HTTP/1.1 200 OK').at(-1) ?? '';
     expect(last.slice(last.indexOf('\r\n\r\n') + 4)).toBe(body);
   });
 

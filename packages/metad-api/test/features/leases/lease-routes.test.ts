@@ -121,7 +121,7 @@ test('concurrent renewals share log entries, and each gets its own result', asyn
   expect(replica.writes.length - before).toBe(2);
 });
 
-test.for([
+test.for<[string, Record<number, string>, Record<number, number>]>([
   ['a pause ends a batch', { 0: 'long', 15: 'long', 36: 'long' }, { 35: 2, 56: 1 }],
   ['a short lease waits at most 20 ms', { 0: 'long', 10: 'long', 25: 'short', 28: 'long' }, { 30: 4 }],
   ['a lease is short until its first renewal', { 0: 'new', 10: 'long' }, { 20: 2 }],
@@ -132,7 +132,7 @@ test.for([
   ],
 ])('%s', async ([, arrivals, expected]) => {
   const port = ManagePort.open(LEASES_LEVEL);
-  const leases = {
+  const leases: Record<string, AcquiredBody> = {
     short: await acquire(port, '/short', { ttl: 9.9 }),
     long: await acquire(port, '/long'),
     new: await acquire(port, '/new'),
@@ -140,18 +140,21 @@ test.for([
   const { replica } = port.node;
   let now = 0;
   const renew = batchRenewals({ replica, feed: replica.state, clock: { now: () => now } } as never);
-  await Promise.all([leases.short, leases.long].map(renew));
-  const [sizes, renewals] = [{}, []];
+  const renewNamed = (name: string) => renew(Object(leases[name]));
+  await Promise.all(['short', 'long'].map(renewNamed));
+  const sizes: Record<number, number> = {};
+  const renewals: Promise<unknown>[] = [];
   const propose = replica.propose.bind(replica);
   vi.spyOn(replica, 'propose').mockImplementation((write) => {
-    sizes[now] = write.operations[0].leases.length;
+    sizes[now] = Object(write.operations[0]).leases.length;
     return propose(write);
   });
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   for (; now < 200; now += 1) {
     vi.advanceTimersByTime(1);
-    if (now in arrivals) renewals.push(renew(leases[arrivals[now]]));
+    const name = arrivals[now];
+    if (name !== undefined) renewals.push(renewNamed(name));
   }
   vi.useRealTimers();
   expect(sizes).toEqual(expected);
