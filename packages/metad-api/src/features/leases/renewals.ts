@@ -7,7 +7,7 @@ import { problemOf } from '../../core/manage/write/write-problems.ts';
 
 /** A log entry costs as much as dozens of renewals, and a holder renews long before its lease ends. */
 const GATHER_MS = 20;
-/** A batch of only long leases stays open for this long, unless no renewal arrives for `GATHER_MS`. */
+/** A batch of only patient renewals stays open for this long, unless no renewal arrives for `GATHER_MS`. */
 const MAX_GATHER_MS = 100;
 const LONG_LEASE_MS = 10_000;
 const MAX_KNOWN_LEASES = 100_000;
@@ -19,11 +19,14 @@ export type Renew = (id: LeaseId) => Promise<Problem | null>;
 
 /** Returns a function that renews leases in batches. A batch does not wait for earlier ones, so none pile up in an outage. */
 export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
-  /** The tokens of long leases, from earlier renewals. Reading each lease in advance would need a transaction. */
-  const longTokens = new Set<number>();
+  /**
+   * By token, the time at which half of a long lease is over. Later renewals must not wait long, because their holder may be
+   * falling behind with too few connections. Reading each lease in advance instead would need a transaction.
+   */
+  const patientUntil = new Map<number, number>();
   const note = ({ token, ttlMs }: StoredLease): null => {
-    if (longTokens.size >= MAX_KNOWN_LEASES) longTokens.clear();
-    if (ttlMs >= LONG_LEASE_MS) longTokens.add(token);
+    if (patientUntil.size >= MAX_KNOWN_LEASES) patientUntil.clear();
+    if (ttlMs >= LONG_LEASE_MS) patientUntil.set(token, clock.now() + ttlMs / 2);
     return null;
   };
   const replicate = async (leases: readonly LeaseId[]) => {
@@ -50,7 +53,7 @@ export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
   return async (id) => {
     const [at, { promise }, now] = [leases.push(id) - 1, problems, clock.now()];
     if (at === 0) [timer, mayGrowUntil] = [setTimeout(close, GATHER_MS), now + MAX_GATHER_MS - GATHER_MS];
-    if (!longTokens.has(id.token)) mayGrowUntil = 0;
+    if (now >= (patientUntil.get(id.token) ?? 0)) mayGrowUntil = 0;
     if (leases.length === MAX_BATCH) close();
     else if (now < mayGrowUntil) timer?.refresh();
     return (await promise)[at] as Problem | null;
