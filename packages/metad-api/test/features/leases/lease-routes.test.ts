@@ -124,6 +124,7 @@ test('concurrent renewals share log entries, and each gets its own result', asyn
 test.for<[string, Record<number, string>, Record<number, number>]>([
   ['a pause ends a batch', { 0: 'long', 15: 'long', 36: 'long' }, { 35: 2, 56: 1 }],
   ['a short lease waits at most 20 ms', { 0: 'long', 10: 'long', 25: 'short', 28: 'long' }, { 30: 4 }],
+  ['a late renewal waits at most 20 ms', { 0: 'late', 10: 'long' }, { 20: 2 }],
   ['a lease is short until its first renewal', { 0: 'new', 10: 'long' }, { 20: 2 }],
   [
     'a long lease waits at most 100 ms',
@@ -135,12 +136,15 @@ test.for<[string, Record<number, string>, Record<number, number>]>([
   const leases: Record<string, AcquiredBody> = {
     short: await acquire(port, '/short', { ttl: 9.9 }),
     long: await acquire(port, '/long'),
+    late: await acquire(port, '/late'),
     new: await acquire(port, '/new'),
   };
   const { replica } = port.node;
-  let now = 0;
+  let now = -5000;
   const renew = batchRenewals({ replica, feed: replica.state, clock: { now: () => now } } as never);
   const renewNamed = (name: string) => renew(Object(leases[name]));
+  await renewNamed('late');
+  now = 0;
   await Promise.all(['short', 'long'].map(renewNamed));
   const sizes: Record<number, number> = {};
   const renewals: Promise<unknown>[] = [];
@@ -159,6 +163,17 @@ test.for<[string, Record<number, string>, Record<number, number>]>([
   vi.useRealTimers();
   expect(sizes).toEqual(expected);
   expect(new Set(await Promise.all(renewals))).toEqual(new Set([null]));
+});
+
+test('a renewal that asks for another duration is refused', async () => {
+  const port = ManagePort.open(LEASES_LEVEL);
+  await acquire(port, '/l');
+  const { status, text } = await port.ask(
+    'PUT /v1/leases/l?token=1',
+    { ttl: 100 },
+    { 'content-length': '11' },
+  );
+  expect([status, text]).toEqual([400, expect.stringContaining('takes no body')]);
 });
 
 test('a renewal does not wait for an earlier one that hangs', async () => {
