@@ -146,7 +146,7 @@ export class StateView {
     page: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
     const { leaf, firstPage, nextPage } = this.#open().trees[tree];
-    // A patch requests each changed leaf in this way, and a lookup costs half as much as a page.
+    // A patch requests each changed leaf in this way, and a lookup costs less than a range query.
     const own = page.after === null && page.limit === 1 ? leaf.get(path) : undefined;
     if (own !== undefined) return this.#leavesOf([own]);
     const { from, to } = rangeBelow(path);
