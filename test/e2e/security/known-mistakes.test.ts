@@ -247,6 +247,20 @@ describe('bodies', () => {
     expect((await ask(1, 'manage', 'GET', '/v1/data/smuggled')).status).toBe(404);
   });
 
+  test('a DELETE is refused if its chunks have content, and applied if they have none', async () => {
+    await written('PUT', '/v1/data/chunks', { a: '1', b: '2' });
+    const head = `HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${TOKEN}\r\n`;
+    const statusesAfter = async (chunks: string) => {
+      const deletion = `DELETE /v1/data/chunks ${head}Transfer-Encoding: chunked\r\n\r\n${chunks}0\r\n\r\n`;
+      const next = `GET /health ${head}Connection: close\r\n\r\n`;
+      const reply = await sendRaw(cluster.node(1).ports.manage, deletion + next);
+      const { status } = await ask(1, 'manage', 'GET', '/v1/data/chunks/b');
+      return [...[...reply.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, code]) => Number(code)), status];
+    };
+    expect(await statusesAfter('5\r\n["a"]\r\n')).toEqual([400, 200, 200]);
+    expect(await statusesAfter('')).toEqual([200, 200, 404]);
+  });
+
   const many = (item: (index: number) => string): string =>
     Array.from({ length: 150_000 }, (_, i) => item(i)).join();
   test.for([

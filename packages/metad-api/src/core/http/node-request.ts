@@ -61,18 +61,19 @@ export function sendContinue(incoming: IncomingMessage): void {
 
 /** The body of a Node.js request. A Web Request would cost more than many writes do. */
 export function nodeBody(incoming: IncomingMessage): BodySource {
+  const announced = Number(headerOf(incoming, 'content-length') ?? 0);
   return {
-    announced: Number(headerOf(incoming, 'content-length') ?? 0),
+    announced,
     awaitsContinue: pendingContinues.has(incoming),
     read(sink) {
       sendContinue(incoming);
+      if (announced === 0 && headerOf(incoming, 'transfer-encoding') === undefined) return sink.end('read');
       let hasEnded = false;
       const end = (): void => {
         if (hasEnded) return;
         hasEnded = true;
         sink.end(incoming.readableEnded ? 'read' : 'brokenOff');
       };
-      // A request without a body has already ended.
       if (incoming.readableEnded) return end();
       const onData = (chunk: Uint8Array): void => {
         if (sink.take(chunk)) return;

@@ -1,4 +1,4 @@
-import { type Problem, shedWrite } from '../http/problem.ts';
+import { badRequest, type Problem, shedWrite } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
 import type { PortContext } from '../routing/context.ts';
 import type { JsonValue } from '../routing/json-body.ts';
@@ -10,6 +10,7 @@ const JSON_TYPE = 'application/json';
 /** In the bodies of these routes, a repeated key could drop a restriction or a condition. */
 const UNIQUE_KEYS = /^\/v1\/(?:batch|credentials|hosts|mapping|networks|profiles|ranges|rule)\b/;
 const NO_BODY = Promise.resolve('');
+const IGNORED_BODY = badRequest('this route takes no body; specify the change in the path and the query');
 const NO_MEMORY = shedWrite('this node has too many large writes in progress');
 
 /** The memory that a value takes as a part of the document, as a leaf, and in the lists from which a command is encoded. */
@@ -31,7 +32,7 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
   const expectsBody = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
   if (miss !== undefined || !expectsBody) {
     Object.assign(c.req.bodyCache, { text: NO_BODY });
-    return null;
+    return miss === undefined && ['PUT', 'DELETE'].includes(c.req.method) ? await refuseBody(c) : null;
   }
   const { limits, transfers } = c.get('port');
   const text = await readBody(c.get('http'), { maxBytes: limits.maxBodyBytes, budget: transfers.received });
@@ -62,6 +63,18 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
     if (!c.get('isPlain')) offerToHono(c, json.value);
   }
   return c.get('findWithdrawal')();
+}
+
+/**
+ * Refuses a body that the route would ignore. For example, a DELETE that lists children in its body would delete their
+ * parent. The headers are not enough to decide, because some clients and proxies send an empty body in chunks.
+ */
+async function refuseBody(c: PortContext): Promise<Problem | null> {
+  const blank = c.req.method === 'PUT' ? '{}' : '';
+  const limits = { maxBytes: blank.length, budget: c.get('port').transfers.received };
+  const text = await readBody(c.get('http'), limits);
+  if (text.type === 'ok') return ['', blank].includes(text.value) ? c.get('findWithdrawal')() : IGNORED_BODY;
+  return text.problem.reason === 'tooLarge' ? IGNORED_BODY : text.problem;
 }
 
 /** Estimates the memory of a write in progress. It can be a thousand times the size of the body, as each value gets its full path. */

@@ -16,7 +16,7 @@ const PREVIEW_PATH = '/v1/batch-preview';
  */
 const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile', 'tenant'];
 
-/** Refuses a path that is invalid, too long or misleading, and a parameter or a body that the route would ignore. */
+/** Refuses a path that is invalid, too long or misleading, and a parameter or a header that the route would ignore. */
 export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | null {
   const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
   const target = splitTarget(sent);
@@ -35,7 +35,6 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
     findEscape(sent, endpoint, endpoints) ??
     (['GET', 'HEAD'].includes(c.req.method) || endpoint.need === null ? null : findDotName(sent)) ??
     checkParameters(c, query, endpoints) ??
-    findIgnoredBody(c, endpoint) ??
     findIgnoredLease(c, endpoint)
   );
 }
@@ -46,13 +45,6 @@ function findIgnoredLease(c: PortContext, { declared, basePath }: Endpoint): Pro
   const sent = ['x-metad-if-lease', 'x-metad-lease'].find((name) => c.get('http').header(name) !== undefined);
   if (sent === undefined || namesIn(declared.request?.headers).includes(sent)) return null;
   return badRequest(`${declared.method.toUpperCase()} ${basePath} cannot depend on a lease; omit ${sent}`);
-}
-
-/** A DELETE that lists children in its body would delete their parent. */
-function findIgnoredBody(c: PortContext, { declared, basePath }: Endpoint): Problem | null {
-  if (declared?.method !== 'delete' || declared.request?.body !== undefined) return null;
-  if (Number(c.get('http').header('content-length') ?? 0) === 0) return null;
-  return badRequest(`DELETE ${basePath} takes no body; specify what to delete in the path and the query`);
 }
 
 /**

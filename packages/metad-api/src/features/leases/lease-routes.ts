@@ -5,7 +5,7 @@ import type { AcquireBody, AcquiredBody, Lease } from '../../client/managed-leas
 import { isAuthor } from '../../core/credentials/author.ts';
 import { answerOf } from '../../core/http/answer.ts';
 import { NO_STORE } from '../../core/http/headers.ts';
-import { badRequest, ok } from '../../core/http/problem.ts';
+import { ok } from '../../core/http/problem.ts';
 import {
   cursorOf,
   documentAnswer,
@@ -37,9 +37,6 @@ export interface LeaseParts extends ManageParts {
 }
 
 const MAX_WAIT_SECONDS = 60;
-const RENEWAL_WITH_BODY = badRequest(
-  'a renewal takes no body; to change the duration, release the lease and acquire it again',
-);
 
 function seconds(min: number, max: number) {
   const expected = `expected a number of seconds from ${min} to ${max}`;
@@ -138,7 +135,6 @@ export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
   );
   addRoute(app, RENEW, (c) =>
     ifAllowed(c, async (name) => {
-      if (Number(c.get('http').header('content-length') ?? 0) > 0) return RENEWAL_WITH_BODY;
       const problem = await renew({ name, token: c.req.valid('query').token });
       const form = c.get('form');
       // The renewal has served as a read barrier, so this node now knows whether the credential is revoked.

@@ -26,7 +26,7 @@ test('a parameter of another route and an empty filter are refused, and an unkno
   expect(listIn(await node.manage('GET', '/v1/hosts?limit=1'))).toEqual([]);
 });
 
-test('a write with an unknown parameter, or a DELETE with a body, changes nothing and gets advice', async () => {
+test('a write with an unknown parameter, or with a body that it would ignore, changes nothing and gets advice', async () => {
   const node = new ObservedNode();
   await node.manage('PUT', '/v1/data/nodes', { a: '1', b: '2' });
   const writes = node.replica.writes.length;
@@ -35,10 +35,10 @@ test('a write with an unknown parameter, or a DELETE with a body, changes nothin
     ['DELETE', '/v1/data/nodes?dry_run=true', undefined, '/v1/batch-preview'],
     ['DELETE', '/v1/data/nodes?wait', undefined, 'no parameter "wait"'],
     ['DELETE', '/v1/data/nodes', ['a'], 'takes no body'],
+    ['PUT', '/v1/hosts/web/addresses/10.0.0.1', { network: 'red' }, 'takes no body'],
     ['PUT', '/v1/mapping?netwrok=red', { '10.0.0.1': { a: '/a' } }, 'its parameters are: pretty, network'],
   ] as const) {
-    const headers = { 'content-length': String(JSON.stringify(body)?.length ?? 0) };
-    const response = await node.manage(method, target, body, { headers });
+    const response = await node.manage(method, target, body);
     expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(advice)]);
   }
   expect(node.replica.writes).toHaveLength(writes);

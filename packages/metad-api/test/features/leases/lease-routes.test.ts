@@ -168,11 +168,7 @@ test.for<[string, Record<number, string>, Record<number, number>]>([
 test('a renewal that asks for another duration is refused', async () => {
   const port = ManagePort.open(LEASES_LEVEL);
   await acquire(port, '/l');
-  const { status, text } = await port.ask(
-    'PUT /v1/leases/l?token=1',
-    { ttl: 100 },
-    { 'content-length': '11' },
-  );
+  const { status, text } = await port.ask('PUT /v1/leases/l?token=1', { ttl: 100 });
   expect([status, text]).toEqual([400, expect.stringContaining('takes no body')]);
 });
 
