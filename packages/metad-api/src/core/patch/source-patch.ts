@@ -52,11 +52,11 @@ export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null 
     shared.patches.set(key, patch, 4 * OVERHEAD + key.length + patch.length);
     return patch;
   };
-  const known = shared.patches.get(keyOfLeaves);
+  const known = id === null ? undefined : shared.patches.get(keyOfLeaves);
   if (known !== undefined) return leaves.length > FEW_LEAVES ? keep(keyOfRules(), known) : known;
   pages.hasMissed = true;
-  if (pages.isIncomplete) return null;
-  const difference = new Difference(part, access, id === null ? (pages.view ?? pages) : pages);
+  if (pages.view === null) return null;
+  const difference = new Difference(part, access, id === null ? pages.view : pages);
   const isFound =
     readable.length <= PATCH_LIMITS.maxLeaves &&
     finishWithin(difference.find(new Map(readable)), MAX_STEPS_AT_ONCE)?.isOverLimit === false;

@@ -1,10 +1,11 @@
 import { type ContentCommand, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { mergePatch } from '../../../../../test/harness/merge-patch.ts';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { REASSIGNED } from '../../../src/core/http/problem.ts';
+import { SharedReads } from '../../../src/core/patch/shared-reads.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { createMetadApps, type MetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
@@ -43,9 +44,16 @@ test.for([...PATCH_WORLDS, ...WORLDS])(
     const totals = { patches: 0, nulls: 0 };
     const buffers = useSmallBuffers();
     stopSchedulerClock();
+    // A node declines to cache only with more clients than these worlds have.
+    let decisions = 0;
+    const caching = vi.spyOn(SharedReads.prototype, 'isWorthCaching');
+    caching.mockImplementation(() => ++decisions % 3 !== 0);
+    onTestFinished(() => caching.mockRestore());
     await fc.assert(
       fc.property(world.start, stepsIn(world), async (start, steps) => {
         buffers.next();
+        caching.mockClear();
+        decisions = 0;
         const run = new Run(world, totals);
         try {
           await run.begin(start);
