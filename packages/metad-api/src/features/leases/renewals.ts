@@ -17,18 +17,27 @@ const MAX_BATCH = 250;
 /** Resolves to null if the lease lasts for its whole duration from the time of the call. */
 export type Renew = (id: LeaseId) => Promise<Problem | null>;
 
+/**
+ * The long leases that have over half of their duration left. Renewals of other leases must not wait long, because their
+ * holder may be falling behind with too few connections. Reading each lease in advance instead would need a transaction.
+ */
+class PatientLeases {
+  /** By token. */
+  readonly #halfOverAt = new Map<number, number>();
+
+  noteRenewal({ token, ttlMs }: StoredLease, now: number): void {
+    if (this.#halfOverAt.size >= MAX_KNOWN_LEASES) this.#halfOverAt.clear();
+    if (ttlMs >= LONG_LEASE_MS) this.#halfOverAt.set(token, now + ttlMs / 2);
+  }
+
+  has({ token }: LeaseId, now: number): boolean {
+    return now < (this.#halfOverAt.get(token) ?? 0);
+  }
+}
+
 /** Returns a function that renews leases in batches. A batch does not wait for earlier ones, so none pile up in an outage. */
 export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
-  /**
-   * By token, the time at which half of a long lease is over. Later renewals must not wait long, because their holder may be
-   * falling behind with too few connections. Reading each lease in advance instead would need a transaction.
-   */
-  const patientUntil = new Map<number, number>();
-  const note = ({ token, ttlMs }: StoredLease): null => {
-    if (patientUntil.size >= MAX_KNOWN_LEASES) patientUntil.clear();
-    if (ttlMs >= LONG_LEASE_MS) patientUntil.set(token, clock.now() + ttlMs / 2);
-    return null;
-  };
+  const patient = new PatientLeases();
   const replicate = async (leases: readonly LeaseId[]) => {
     const outcome = await replica.propose(writeOf([{ type: 'renewLeases', leases }]));
     if (outcome.type !== 'applied') return leases.map(() => problemOf(outcome, { operations: [] }, false));
@@ -37,7 +46,9 @@ export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
       const leaseClock = view.leases().clock;
       return leases.map((id) => {
         const lease = view.leases().held(id, leaseClock);
-        return lease === undefined ? leaseLost(id.name) : note(lease);
+        if (lease === undefined) return leaseLost(id.name);
+        patient.noteRenewal(lease, clock.now());
+        return null;
       });
     });
   };
@@ -53,7 +64,7 @@ export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
   return async (id) => {
     const [at, { promise }, now] = [leases.push(id) - 1, problems, clock.now()];
     if (at === 0) [timer, mayGrowUntil] = [setTimeout(close, GATHER_MS), now + MAX_GATHER_MS - GATHER_MS];
-    if (now >= (patientUntil.get(id.token) ?? 0)) mayGrowUntil = 0;
+    if (!patient.has(id, now)) mayGrowUntil = 0;
     if (leases.length === MAX_BATCH) close();
     else if (now < mayGrowUntil) timer?.refresh();
     return (await promise)[at] as Problem | null;
