@@ -6,18 +6,23 @@ import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { trustedIds } from '../learner.ts';
 
+const MAX_RETRIES = 10;
+
 /**
  * Returns the data of all trusted nodes at one version. Throws if they differ. No client may write meanwhile, but the
  * nodes may create a version by themselves, as they do after a repair.
  */
 export async function agreedContent(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   await cluster.converged(trustedIds(cluster, cluster.runningIds));
-  const [first, ...others] = await waitUntil(async () => {
-    const states = await Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
-    const versions = new Set(states.map(({ version }) => version));
-    const texts = new Set(states.map(({ text }) => text));
-    return (versions.size === 1 || texts.size > 1) && states;
-  }, 'all nodes at one version');
+  const readStates = () => Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
+  let states = await readStates();
+  // Unlike this loop, `waitUntil` would hide a read that fails.
+  for (let retries = 0; differInVersionOnly(states); retries += 1) {
+    if (retries === MAX_RETRIES) throw new Error('the nodes do not reach one version');
+    await cluster.converged(trustedIds(cluster, cluster.runningIds));
+    states = await readStates();
+  }
+  const [first, ...others] = states;
   if (first === undefined) throw new Error('there is no node');
   for (const other of others) {
     if (first.text === other.text) continue;
@@ -26,6 +31,11 @@ export async function agreedContent(cluster: Cluster): Promise<ReadonlyMap<strin
     throw new Error(`nodes ${first.id} and ${other.id} differ in the keys [${different}]`);
   }
   return first.content;
+}
+
+function differInVersionOnly(states: readonly { version: number; text: string }[]): boolean {
+  const versions = new Set(states.map(({ version }) => version));
+  return versions.size > 1 && new Set(states.map(({ text }) => text)).size === 1;
 }
 
 async function contentOf(cluster: Cluster, id: number) {
