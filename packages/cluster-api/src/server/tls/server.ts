@@ -172,7 +172,7 @@ function createTlsServer(
   const options: TlsOptions = {
     ...contextOptions(tls),
     handshakeTimeout,
-    ALPNProtocols: ['http/1.1'],
+    ALPNProtocols: ['http/1.1', 'http/1.0'],
     // The handshake rejects no client certificate. Each request checks what the certificate allows.
     requestCert: tls.ca !== null,
     rejectUnauthorized: false,
