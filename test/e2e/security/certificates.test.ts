@@ -5,6 +5,7 @@ import https from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
+import { connect } from 'node:tls';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -98,6 +99,13 @@ describe('ports', () => {
     await expect(ask({ port: ports.manage, path: '/v1/data/a', ca: pem(second) })).rejects.toThrow(
       /certificate/,
     );
+  });
+
+  test('serve a client that offers only HTTP/1.0 in the handshake', async () => {
+    const port = cluster.node(1).ports.manage;
+    const socket = connect({ host: '127.0.0.1', port, ca: TRUSTED, ALPNProtocols: ['http/1.0'] });
+    socket.write('GET /health HTTP/1.0\r\n\r\n');
+    expect(await text(socket)).toMatch(/^HTTP\/1\.1 200/);
   });
 
   test('refuse plain requests with the mode "only", and say why', async () => {
