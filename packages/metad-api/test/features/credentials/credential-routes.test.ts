@@ -75,6 +75,7 @@ describe('a credential', () => {
     expect([await statusOf(first('GET', '/v1/data')), await statusOf(second('GET', '/v1/data'))]).toEqual([
       200, 200,
     ]);
+    expect(await statusOf(admin('DELETE', '/v1/credentials/ci?keep='))).toBe(400);
     expect(await statusOf(admin('DELETE', '/v1/credentials/ci?keep=newest'))).toBe(200);
     expect([await statusOf(first('GET', '/v1/data')), await statusOf(second('GET', '/v1/data'))]).toEqual([
       401, 200,

@@ -68,7 +68,7 @@ export function requestKeyOf(c: PortContext, input: unknown = null): string {
 
 /** The `request` of a route that revokes the keys or the tokens of a name. */
 export const REVOCATION_REQUEST = {
-  query: queryOf(z.object({ keep: z.literal('newest', 'expected "newest"').optional(), ...FORMAT_QUERY })),
+  query: queryOf(z.object({ keep: z.enum(['newest'], 'expected "newest"').optional(), ...FORMAT_QUERY })),
   headers: WRITE_HEADERS,
 };
 
