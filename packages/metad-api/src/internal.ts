@@ -23,7 +23,7 @@ export * from './core/http/client-name.ts';
 export { readExpiry } from './core/http/expiry.ts';
 export { isAddressRange } from './core/http/ip-address.ts';
 export { NodeExchange, resetConnection } from './core/http/node-http.ts';
-export { continueOnRead, dropRest, headerOf } from './core/http/node-request.ts';
+export { continueOnRead, dropRest, headerOf, noteTrailingBytes } from './core/http/node-request.ts';
 export { isHeldRoute, MALFORMED_ROUTE, Observer, UNREGISTERED_ROUTE } from './core/http/observer.ts';
 export { isAmong, PrefixSet } from './core/http/prefix-set.ts';
 export * from './core/http/problem.ts';

@@ -261,6 +261,17 @@ describe('bodies', () => {
     expect(await statusesAfter('')).toEqual([200, 200, 404]);
   });
 
+  test('a DELETE is refused if its body has neither a length nor chunks', async () => {
+    await written('PUT', '/v1/data/unframed', { a: '1', b: '2' });
+    const head = `DELETE /v1/data/unframed HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${TOKEN}\r\n`;
+    for (const connection of ['keep-alive', 'close']) {
+      const request = `${head}Connection: ${connection}\r\n\r\n{"subs":["a"]}`;
+      const reply = await sendRaw(cluster.node(1).ports.manage, request);
+      expect(reply).toMatch(/^HTTP\/1\.1 400.*takes no body/s);
+    }
+    expect((await ask(1, 'manage', 'GET', '/v1/data/unframed/b')).status).toBe(200);
+  });
+
   const many = (item: (index: number) => string): string =>
     Array.from({ length: 150_000 }, (_, i) => item(i)).join();
   test.for([
@@ -334,7 +345,7 @@ test.for<[number, object]>([
     {
       do: [
         { put: '/v1/data/odd', value: 'leaf' },
-        { put: '/v1/data/odd/below', value: { '': {} } },
+        { put: '/v1/data/odd/below', value: { '.': {} } },
         { delete: '/v1/data/odd' },
       ],
     },

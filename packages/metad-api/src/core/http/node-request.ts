@@ -59,22 +59,36 @@ export function sendContinue(incoming: IncomingMessage): void {
   pendingContinues.delete(incoming);
 }
 
+const unframedBodies = new WeakMap<IncomingMessage, Uint8Array>();
+
+/**
+ * Reports malformed bytes that follow a request. The `http.request` of Node.js sends the body of a DELETE like that, with
+ * neither a length nor chunks. They are passed on as its body, so that the route refuses it instead of deleting too much.
+ */
+export function noteTrailingBytes(incoming: IncomingMessage, bytes: Uint8Array): void {
+  if (incoming.method === 'DELETE') unframedBodies.set(incoming, bytes);
+}
+
 /** The body of a Node.js request. A Web Request would cost more than many writes do. */
 export function nodeBody(incoming: IncomingMessage): BodySource {
-  const announced = Number(headerOf(incoming, 'content-length') ?? 0);
   return {
-    announced,
+    announced: Number(headerOf(incoming, 'content-length') ?? 0),
     awaitsContinue: pendingContinues.has(incoming),
     read(sink) {
       sendContinue(incoming);
-      if (announced === 0 && headerOf(incoming, 'transfer-encoding') === undefined) return sink.end('read');
       let hasEnded = false;
       const end = (): void => {
         if (hasEnded) return;
         hasEnded = true;
         sink.end(incoming.readableEnded ? 'read' : 'brokenOff');
       };
-      if (incoming.readableEnded) return end();
+      // A request without a body has already ended, but the parser has yet to see the rest of its packet.
+      if (incoming.readableEnded)
+        return queueMicrotask(() => {
+          const unframed = unframedBodies.get(incoming);
+          if (unframed !== undefined) sink.take(unframed);
+          end();
+        });
       const onData = (chunk: Uint8Array): void => {
         if (sink.take(chunk)) return;
         incoming.pause().off('data', onData);

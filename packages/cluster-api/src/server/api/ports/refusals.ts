@@ -10,6 +10,7 @@ import {
   dropRest,
   headerOf,
   headersOf,
+  noteTrailingBytes,
   type Problem,
   resetConnection,
   STATUS_OF,
@@ -111,6 +112,7 @@ export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void
     if (refused.has(socket)) return;
     refused.add(socket);
     closeWhenIdle(socket);
+    if (socket[NEWEST] && error.rawPacket) noteTrailingBytes(socket[NEWEST].req, error.rawPacket);
     const status = STATUS_OF_ERROR.get(error.code) ?? 400;
     // A request whose body is malformed has reached its handler, which reports it.
     const reason = socket[NEWEST]?.req.complete === false ? null : explainMalformed(error, socket);
