@@ -1,6 +1,7 @@
 import { joinPath, ROOT } from '@metad/kv-store/internal';
 import { badRequest, invalidJson, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import { describePathExcess, findPathExcess, findWrittenExcess } from '../../http/target.ts';
+import { quote } from '../../render/quote.ts';
 import {
   isJsonArray,
   isJsonObject,
@@ -28,8 +29,7 @@ export function dataTree(limits: LeafLimits): TreeKind {
  *
  * - Scalars become strings. Arrays become branches with the names `0`, `1`, …
  * - Empty objects and arrays have no leaves.
- * - A key may be a relative path, such as `a/b`, but must not have the name `..`.
- * - An empty key at the top level is ignored. Deeper in the document it stands for the object that contains it.
+ * - A key may be a relative path, such as `a/b`, but must not be empty or have the name `..`.
  */
 export function* flatten(
   base: string,
@@ -37,7 +37,7 @@ export function* flatten(
   limits: LeafLimits,
   size: WriteSize,
 ): ReturnType<TreeKind['leavesOf']> {
-  const flattener = new Flattener(base, document, limits, size);
+  const flattener = new Flattener(base, limits, size);
   const problem = yield* flattener.add(document, '');
   return problem === null
     ? ok({ path: base, leaves: [...flattener.leaves], lists: flattener.lists })
@@ -51,13 +51,11 @@ class Flattener {
   readonly lists: string[] = [];
   #isInList = false;
   readonly #base: string;
-  readonly #document: JsonValue;
   readonly #limits: LeafLimits;
   readonly #size: WriteSize;
 
-  constructor(base: string, document: JsonValue, limits: LeafLimits, size: WriteSize) {
+  constructor(base: string, limits: LeafLimits, size: WriteSize) {
     this.#base = base;
-    this.#document = document;
     this.#limits = limits;
     this.#size = size;
   }
@@ -90,7 +88,10 @@ class Flattener {
   *#addFields(object: JsonObject, below: string): Steps<Problem | null> {
     for (const rawKey of Object.keys(object)) {
       const key = rawKey.toWellFormed();
-      if (key === '' && object === this.#document) continue;
+      if (key === '')
+        return badRequest(
+          `the object at ${quote(joinPath(this.#base, below || ROOT))} has an empty key; name it or remove it`,
+        );
       const excess = findWrittenExcess(below + key, this.#limits);
       if (excess !== null) return excess;
       if (this.#size.steps.shouldYieldAfter(0, key.length)) yield;
@@ -127,7 +128,7 @@ class Flattener {
 
 /** Appends a key, which may be a relative path. Returns null if it has the name `..`. */
 function resolveKey(below: string, key: string): string | null {
-  if (!key.includes('/') && key !== '' && key !== '.' && key !== '..') return `${below}/${key}`;
+  if (!key.includes('/') && key !== '.' && key !== '..') return `${below}/${key}`;
   const names = key.split('/').filter((name) => name !== '' && name !== '.');
   return names.includes('..') ? null : [below, ...names].join('/');
 }

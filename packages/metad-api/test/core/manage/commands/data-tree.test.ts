@@ -31,7 +31,6 @@ describe('a JSON document as leaves', () => {
       { 'a/b/c': '1', lead: '3', trail: '4', 'x/y/z': '5' },
     ],
     ['{"./a":"1","..b":"2"}', { a: '1', '..b': '2' }],
-    ['{"":"skipped","a":{"":"named"}}', { a: 'named' }],
     ['{"k":"first","k":"second"}', { k: 'second' }],
     ['{"a":{"x":"1"},"a":{"y":"2"}}', { 'a/y': '2' }],
     ['{"__proto__":"1","constructor":{"prototype":"2"}}', { __proto__: '1', 'constructor/prototype': '2' }],
@@ -66,12 +65,12 @@ describe('a document is refused', () => {
     ['{"a":{"b/../x":"1"}}', /".." as a name/],
     [`{"${'a/'.repeat(70)}b":"1"}`, /deeper than 64/],
     [`{"${'x'.repeat(2050)}":"1"}`, /longer than 2048 bytes/],
-    [`${'{"":'.repeat(100)}1${'}'.repeat(100)}`, null],
+    ['{"":"x","a":"1"}', /"\/c" has an empty key/],
+    ['{"a":{"b":"1","":{"b":"2"}}}', /"\/c\/a" has an empty key/],
     [`{"a":${'['.repeat(300)}${']'.repeat(300)}}`, /nested deeper/],
     [`{"a":${'[0,'.repeat(70)}0${']'.repeat(70)}}`, /deeper than 64 levels/],
   ])('%s', (text, message) => {
-    if (message === null) expect(flattenText(text)).toEqual({});
-    else expect(flattenText(text)).toEqual({ reason: 'badRequest', message: expect.stringMatching(message) });
+    expect(flattenText(text)).toEqual({ reason: 'badRequest', message: expect.stringMatching(message) });
   });
 
   test('a value over the limit is 413; the limit counts bytes, not characters', () => {
