@@ -69,7 +69,8 @@ export const KNOWN_REQUESTS: Readonly<Record<PortName, readonly [KnownRequest, .
     ask('PUT /v1/data/mix/k', [200, 'OK'], { body: '"v"' }),
     ask('PUT /v1/data/mix/k', [200, 'OK'], { body: '"v"', headers: ['Expect: 100-continue'] }),
     inChunks(ask('PUT /v1/data/mix/k', [200, 'OK'], CHUNKED), '"', 'v', '"'),
-    ask('DELETE /v1/data/mix/none', [200, 'OK']),
+    // Without a length, malformed data after this request would count as its body.
+    ask('DELETE /v1/data/mix/none', [200, 'OK'], { body: '' }),
     ask('PUT /v1/data/mix/k', [400], { body: '"w' }),
     ask('PUT /v1/data/mix/k', [400], { body: '\xff\xfe"' }),
     ask('PUT /v1/data/mix/k', [400]),
