@@ -138,6 +138,9 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await manage('DELETE', '/v1/data/a/%2e%2e')).status).toBe(400);
     },
   ],
+  'an empty JSON key in the data: is rejected with 400': [
+    async () => expect((await manage('PUT', '/v1/data/a', '{"":"x","b":"y"}')).status).toBe(400),
+  ],
   'a rule with an unknown field, or a repeated key in rules or mappings: is rejected with 400': [
     async () => {
       for (const body of ['{"::1":[{"path":"/a","except":"b"}]}', '{"::1":[],"::1":[]}'])
