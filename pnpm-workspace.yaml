@@ -48,7 +48,7 @@ catalog:
   "@tanstack/virtual-core": 3.22.6
   "@types/better-sqlite3": 9.6.0
   "@types/node": 26.6.13
-  age-encryption: 0.3.1
+  age-encryption: 0.4.0
   aws4fetch: 1.0.20
   better-sqlite3: 13.3.0
   commander: 15.1.0
@@ -56,7 +56,7 @@ catalog:
   csv-stringify: 6.9.0
   diff: 10.0.1
   fast-check: 5.0.1
-  hono: 5.0.9
+  hono: 5.0.10
   ipaddr.js: 2.5.0
   jose: 6.3.3
   js-yaml: 5.7.1
@@ -64,11 +64,11 @@ catalog:
   msgpackr: 2.1.6
   pino: 10.4.0
   pino-pretty: 13.2.0
-  preact: 11.3.0
+  preact: 11.3.1
   prom-client: 15.1.3
   reflect-metadata: 0.2.2
   uplot: 1.6.32
   vite: 8.4.6
   vitest: 5.1.2
   yaml: 2.9.1
-  zod: 4.7.3
+  zod: 4.7.4

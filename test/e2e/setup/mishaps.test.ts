@@ -143,6 +143,8 @@ test('a fault is named before it replaces what works', SLOW, async () => {
   const site = await InstalledSite.open(ONE);
   const { lab } = site;
   await site.ok(`metadctl cluster schedule-backups ${SHARE}`);
+  // The system's age must be able to use the key that the schedule has generated.
+  expect(await site.ok('age-keygen -y pki/backup.key')).toMatch(/^age1\w{58}$/m);
   const before = await site.files(ONE);
   await lab.ok(
     ONE,

@@ -25,6 +25,8 @@ export async function encrypterFor(texts: readonly string[]): Promise<Encrypt> {
   const { Encrypter } = await import('age-encryption');
   const recipients = new Set(texts.flatMap((text) => text.match(/[^\s,]+/g) ?? ['']));
   if (recipients.size > MAX_RECIPIENTS) throw usageError(`--recipient: at most ${MAX_RECIPIENTS} keys`);
+  if (new Set([...recipients].map((one) => /^age1(?:tag)?pq1/.test(one))).size > 1)
+    throw usageError('--recipient: post-quantum keys cannot be mixed with other keys; pass only one kind');
   const encrypter = new Encrypter();
   for (const recipient of recipients) {
     try {

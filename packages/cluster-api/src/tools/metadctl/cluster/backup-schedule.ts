@@ -96,7 +96,8 @@ async function opens(files: readonly string[], recipients = ''): Promise<boolean
 
 async function ownRecipient({ keys }: KnownCluster): Promise<string> {
   const age = await import('age-encryption');
-  if (!keys.has(KEY)) keys.write(KEY, `${await age.generateIdentity()}\n`);
+  // The library's default is a post-quantum key, which Debian 12's age program cannot use.
+  if (!keys.has(KEY)) keys.write(KEY, `${await age.generateX25519Identity()}\n`);
   const [recipient] = await recipientsOf([join(keys.path, KEY)]);
   if (recipient !== undefined) return recipient;
   throw new CommandError(`${keys.shown(KEY)} has no key from age-keygen; pass --recipient`);
