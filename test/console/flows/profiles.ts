@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Stage } from '../stage.ts';
 
+const HAND_OVER = 'Hand over the data and boot files of the previous tenant';
+
 /** The life of a profile. */
 export function profileFlows(stage: Stage): void {
   const save = async (action: string, ...texts: string[]) => {
@@ -98,7 +100,10 @@ export function profileFlows(stage: Stage): void {
     await tab.sees('Guests may ignore a part of the boot files');
     await tab.button('Edit profile').click();
     await tab.field('Tenant').fill('');
-    await save('Save', 'Changes 1 profile');
+    await tab.button('Review changes').click();
+    await tab.field(HAND_OVER).check();
+    await tab.dialog.getByText('Changes 1 profile').waitFor();
+    await tab.submit('Save');
     await tab.button('Remove profile').click();
     await tab.dialog.getByText('has the profile "base"').waitFor();
     await tab.button('Cancel').click();
@@ -129,9 +134,46 @@ export function profileFlows(stage: Stage): void {
     await tab.field('Tenant').fill('mine');
     await client.profiles.put('shared', { tenant: 'theirs', takeData: true });
     await tab.button('Review changes').click();
+    await tab.field(HAND_OVER).check();
     await tab.sees('Somebody else has changed the tenant');
     await tab.field("Replace the other person's change").check();
     await tab.submit('Save');
     expect(await client.profiles.get('shared')).toMatchObject({ value: { tenant: 'mine' } });
+  });
+
+  test('passes a profile to another tenant only after the user agrees to hand over its data', async () => {
+    const { client, tab } = stage;
+    await client.profiles.put('owned', { tenant: 'ruby', data: { password: 'of ruby' } });
+    await tab.go('#/profiles/owned');
+    await tab.button('Edit profile').click();
+    await tab.field('Tenant').fill('jade');
+    await tab.button('Review changes').click();
+    await tab.sees('belongs to the tenant "ruby", so another tenant would get its data and boot files');
+    expect(await tab.button('Save').isDisabled()).toBe(true);
+    await tab.field(HAND_OVER).check();
+    await tab.dialog.getByText('Changes 1 profile').waitFor();
+    await tab.field(HAND_OVER).uncheck();
+    await tab.sees('choose below whether to hand the data over');
+    expect(await tab.button('Save').isDisabled()).toBe(true);
+    await tab.field(HAND_OVER).check();
+    await tab.submit('Save');
+    expect(await client.profiles.get('owned')).toMatchObject({ value: { tenant: 'jade' } });
+  });
+
+  test("gives a new host the data of another tenant's removed host only after the user agrees", async () => {
+    const { client, tab } = stage;
+    await client.hosts.put('heir', {
+      addresses: ['10.43.0.1'],
+      tenant: 'ruby',
+      data: { password: 'of ruby' },
+    });
+    await client.hosts.delete('heir');
+    await tab.go('#/add-host?name=heir&address=10.43.0.2');
+    await tab.field('Tenant').fill('jade');
+    await tab.button('Review changes').click();
+    await tab.sees('still has the data of a removed host of the tenant "ruby"');
+    await tab.field(HAND_OVER).check();
+    await tab.submit('Add the host');
+    expect(await client.hosts.get('heir')).toMatchObject({ value: { tenant: 'jade' } });
   });
 }

@@ -7,6 +7,7 @@ import type {
 } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { detailsOf } from '../../shared/error-texts.ts';
 import { type BatchPlan, unplannedDifferences } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
@@ -36,6 +37,8 @@ export type Plan = (BatchPlan | SinglePlan) & {
 export interface PlanContext {
   readonly client: MetadManageClient;
   readonly signal: AbortSignal;
+  /** Set once the user has agreed that a host or a profile passes its data to another tenant. */
+  readonly takeData?: true | undefined;
 }
 
 export interface ReviewProps {
@@ -76,8 +79,12 @@ export function Review({
   const { client, contact } = useSession();
   // Counts the clicks on "Review again". Each click computes a new plan.
   const [round, setRound] = useState(0);
-  const key = `${round} ${choices}`;
-  const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
+  const inputs = `${round} ${choices}`;
+  // The inputs for which the user has agreed to pass data to another tenant.
+  const [handoverInputs, setHandoverInputs] = useState('');
+  const takeData = handoverInputs === inputs || undefined;
+  const key = `${takeData} ${inputs}`;
+  const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal, takeData }), ONCE);
   const write = useWrite(key);
   // The consent is for one plan only.
   const [agreedKey, setAgreedKey] = useState('');
@@ -90,7 +97,9 @@ export function Review({
     write.clear();
     setRound(round + 1);
   };
-  const hasConflict = isKind(write.error ?? planned.error, 'preconditionFailed');
+  const failure = write.error ?? planned.error;
+  const hasConflict = isKind(failure, 'preconditionFailed');
+  const offersHandover = takeData || (failure instanceof Error && detailsOf(failure)?.remedy === 'takeData');
   const action = hasConflict ? (
     <button type="button" class="primary" onClick={reviewAgain}>
       Review again
@@ -113,6 +122,16 @@ export function Review({
       choices={
         <>
           {children}
+          {offersHandover && (
+            <Check
+              label="Hand over the data and boot files of the previous tenant"
+              checked={takeData ?? false}
+              onChange={(checked) => {
+                write.clear();
+                setHandoverInputs(checked ? inputs : '');
+              }}
+            />
+          )}
           {replacesTheirs && (
             <Check
               label="Replace the other person's change"

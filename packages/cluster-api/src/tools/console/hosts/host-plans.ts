@@ -146,7 +146,8 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
     merge: change.merge,
     session: template?.record.session,
   };
-  const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings });
+  const { takeData } = context;
+  const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings, takeData });
   const isBare = isNew && boot === null && !(await haveFiles(profiles ?? [], context));
   const bare = isBare ? [{ name, addresses: [...owners.keys()] }] : [];
   const warnings = [

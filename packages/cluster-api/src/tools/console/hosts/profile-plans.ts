@@ -33,17 +33,16 @@ export async function planDraft(
   { isNew, name, tenant, merge, shownTenant }: ProfileDraft,
   context: PlanContext,
 ): Promise<Plan> {
+  const wanted = { tenant, merge, takeData: context.takeData };
   if (!isNew) {
     const present = await readExistingProfile(name, context);
-    // The user has opened this very profile, and confirms its new tenant in the review.
-    const changesTenant = (present.before.tenant ?? tenant) !== tenant;
-    const plan = planProfile(present, { tenant, merge, ...(changesTenant && { takeData: true }) });
+    const plan = planProfile(present, wanted);
     if (tenant === undefined || [shownTenant, tenant].includes(present.before.tenant ?? '')) return plan;
     return { ...plan, conflicts: ['Somebody else has changed the tenant meanwhile. Yours replaces theirs.'] };
   }
   const { found, version } = await context.client.profiles.get(name, { signal: context.signal });
   if (found) throw new Error('A profile with this name exists. Choose another name');
-  return planProfile({ name, before: null, version }, { tenant, merge });
+  return planProfile({ name, before: null, version }, wanted);
 }
 
 export async function planProfileRemoval(name: string, context: PlanContext): Promise<BatchPlan> {

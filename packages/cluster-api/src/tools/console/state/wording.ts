@@ -9,7 +9,7 @@ import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/
 /** Replaces the API's advice, which refers to HTTP parameters, by advice in terms of the console. */
 const REMEDIES: RemedyTexts = {
   takeOver: 'remove the address from its current owner first, or take it over',
-  takeData: 'to allow that, use metadctl with --take-data',
+  takeData: 'choose below whether to hand the data over',
   exposeTenant: 'to allow that, use metadctl with --expose',
   overwrite: 'choose below whether to overwrite the later change',
   expose: 'check those later changes, then choose below whether to restore the data',
