@@ -99,4 +99,28 @@ export function networkFlows(stage: Stage): void {
     await tab.submit('Remove the range');
     expect(await self()).toMatchObject({ found: false });
   });
+
+  test('adds a range and a host to the network whose list is shown', async () => {
+    const { client, tab } = stage;
+    await client.networks.put('teal', { maxLag: 30 });
+    await tab.go('#/networks');
+    await tab.field('Search networks').fill('teal');
+    await tab.region('Ranges in teal').getByRole('button', { name: 'Add a range' }).click();
+    await tab.field('Range').fill('10.53.0.0/24');
+    await tab.field('Keys in /self').fill('site=/sites/fra');
+    await tab.button('Review changes').click();
+    await tab.submit('Save');
+    expect(await client.ranges.get('10.53.0.0/24')).toMatchObject({ found: false });
+    expect(await client.ranges.get('10.53.0.0/24@teal')).toMatchObject({ found: true });
+
+    await tab.go('#/hosts?network=teal');
+    await tab.link('Add a host').click();
+    await tab.field('Name').fill('in-teal');
+    await tab.field('Addresses').fill('10.53.1.1 10.53.1.2@default');
+    await tab.button('Review changes').click();
+    await tab.submit('Add the host');
+    expect(await client.hosts.get('in-teal')).toMatchObject({
+      value: { addresses: ['10.53.1.1@teal', '10.53.1.2'] },
+    });
+  });
 }

@@ -56,7 +56,7 @@ export function HostsPage({
         title="Hosts"
         actions={
           hasScope(scopes, 'rules') && (
-            <a class="button primary" href={LINKS.addHost()}>
+            <a class="button primary" href={LINKS.addHostIn(filter.network)}>
               <Icon name="plus" />
               Add a host
             </a>

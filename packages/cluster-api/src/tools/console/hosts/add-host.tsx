@@ -8,6 +8,7 @@ import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
 import { changedKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
+import { impliedNetworkHint, inImpliedNetwork } from '../networks/implied-network.ts';
 import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
@@ -36,7 +37,7 @@ type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<
     Record<keyof HostMembers | 'profiles' | 'keys', string>
   >;
 
-type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', string>>;
+type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid' | 'network', string>>;
 
 /**
  * The page that adds a host, like `metadctl host add`. Its parameters come from the link, and prefill their fields.
@@ -58,9 +59,9 @@ async function readRangeOf(client: MetadManageClient, address: string, options: 
   return state?.found ? state.value : null;
 }
 
-function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostParameters) {
+function Form({ address, like: linkedLike, name: linkedName, uuid, network }: AddHostParameters) {
   const { client, scopes } = useSession();
-  const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linkedLike}`.trim());
+  const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linkedLike} ${network}`.trim());
   const form: Draft = {
     ...BLANK,
     name: linkedName,
@@ -75,7 +76,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
   });
   const name = form.name.trim();
   const { userData, takesOver = false } = form;
-  const added = wordsIn(form.addresses);
+  const added = wordsIn(form.addresses).map((typed) => inImpliedNetwork(typed, network));
   const like = form.like.trim();
   const rangeRead = useRead(address, (options) => readRangeOf(client, address, options), ONCE);
   const range = like === '' ? (rangeRead.value ?? null) : null;
@@ -159,7 +160,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
         <Field
           label="Addresses"
           placeholder="10.0.0.13"
-          hint={ADDRESSES_HINT}
+          hint={`${ADDRESSES_HINT} ${impliedNetworkHint(network) ?? ''}`.trim()}
           limit={MAX_LIST_CHARACTERS}
           {...bind('addresses')}
         />

@@ -10,9 +10,12 @@ import type { Plan, PlanContext } from '../changes/review.tsx';
 import { Field } from '../parts/fields.tsx';
 import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { shortened } from '../parts/text.tsx';
+import { impliedNetworkHint, inImpliedNetwork } from './implied-network.ts';
 
 export interface RangeDraft {
   readonly range: string;
+  /** For a new range, the network whose ranges were listed when the user began. */
+  readonly network?: string | undefined;
   /** The mapping when the user began. Null for a new range. */
   readonly base: Grant['mapping'] | null;
   /** The typed mapping, with one `KEY=PATH` on each line. */
@@ -55,7 +58,7 @@ export function RangeEditor({
   readonly draft: RangeDraft;
   readonly onChange: (draft: RangeDraft | null) => void;
 }) {
-  const range = draft.range.trim();
+  const range = inImpliedNetwork(draft.range.trim(), draft.network);
   const isNew = draft.base === null;
   const { keys, fault } = changedKeys(draft.base ?? NO_GRANT.mapping, draft.keys);
   const hasNewKeys = keys.length > 0 || fault !== null;
@@ -76,7 +79,9 @@ export function RangeEditor({
         <Field
           label="Range"
           placeholder="10.0.8.0/24"
-          hint="Write 10.0.8.0/24@red for a range in a network named red."
+          hint={
+            impliedNetworkHint(draft.network) ?? 'Write 10.0.8.0/24@red for a range in a network named red.'
+          }
           limit={MAX_NAME_CHARACTERS}
           value={draft.range}
           onInput={(text) => onChange({ ...draft, range: text })}

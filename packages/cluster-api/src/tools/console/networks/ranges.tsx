@@ -29,7 +29,7 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
   );
   const mayChange = hasScope(scopes, 'rules');
   const add = mayChange && (
-    <button type="button" disabled={draft !== null} onClick={() => setDraft(NEW_RANGE)}>
+    <button type="button" disabled={draft !== null} onClick={() => setDraft({ ...NEW_RANGE, network })}>
       Add a range
     </button>
   );

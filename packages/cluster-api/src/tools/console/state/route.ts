@@ -49,6 +49,8 @@ export type Route =
       readonly like: string;
       readonly name: string;
       readonly uuid: string;
+      /** The network of the addresses that are typed without one. */
+      readonly network: string;
     }
   /** For a host and a client, `path` is the path that the page explains. */
   | { readonly type: 'host'; readonly name: string; readonly path: string }
@@ -79,6 +81,7 @@ export const LINKS = {
   gateway: (name: string) => `#/gateways/${encode(name)}`,
   addHost: (address = '', like = '', name = '', uuid = '') =>
     withQuery('#/add-host', { address, like, name, uuid }),
+  addHostIn: (network: string) => withQuery('#/add-host', { network }),
   history: ({ kind, name, author }: Partial<HistoryFilter> = {}) =>
     withQuery('#/history', { kind: kind === 'all' ? '' : kind, name, author }),
   version: (version: number) => `#/history/${version}`,
@@ -131,6 +134,7 @@ export function routeOf(fragment: string): Route {
       like: given('like'),
       name: given('name'),
       uuid: given('uuid'),
+      network: given('network'),
     };
   if (page === 'history' && /^[1-9]\d{0,14}$/.test(name)) return { type: 'version', version: Number(name) };
   if (page === 'history' && name === '') {
