@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { RuleSets as ClientRuleSets } from '../../../client/documents.ts';
 import { answerOf } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
-import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
+import { badRequest, type Checked, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import type { ScheduledRead } from '../../read/read-scheduler.ts';
 import { formKeyOf, type RuleSets, renderRuleSets } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
@@ -36,6 +36,9 @@ const MAX_CONDITIONAL_CLIENTS = 1000;
 const HOSTS_TO_DELETE = NAMES.optional().meta({ param: { style: 'form', explode: false, required: true } });
 const NO_HOSTS = 'specify the clients whose rules you want to remove, as in DELETE /v1/rule?hosts=IP,IP';
 
+/** The specification of the original Metad writes this parameter for all methods of the route. */
+const HOSTS_TO_SET = NAMES.optional().describe('If given, the body may contain only these clients');
+
 const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...NETWORK_QUERY, ...READ_QUERY });
 const CHANGE_QUERY = z.object({ ...NETWORK_QUERY, ...FORMAT_QUERY });
 
@@ -64,7 +67,7 @@ const SET = createRoute({
   summary: 'Replace the list of rules of each client in the body',
   ...needs(['rules']),
   request: {
-    query: queryOf(CHANGE_QUERY),
+    query: queryOf(z.object({ hosts: HOSTS_TO_SET, ...CHANGE_QUERY.shape })),
     headers: CONDITIONAL_HEADERS,
     body: jsonBody(jsonDescribedBy(RULES)),
   },
@@ -86,12 +89,16 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, READ, async (c) => respond(c, await readRules(c, c.req.valid('query'), parts)));
   for (const route of [{ ...SET, method: 'post', operationId: 'postRules' } as const, SET]) {
     addRoute(app, route, async (c) => {
-      const network = readNetwork(c);
+      const { hosts } = c.req.valid('query');
+      const network = readNetwork(c, hosts);
       if (network.type === 'problem') return respond(c, network.problem);
       const operation = await inTurns(
         setRules(c.req.valid('json'), parts.settings, new StepMeter(), network.value),
       );
-      const plan = operation.type === 'ok' ? planOf(operation.value, c.req.valid('header')) : operation;
+      if (operation.type === 'problem') return respond(c, operation.problem);
+      const unlisted = findUnlistedClient(operation.value, namedClients(network.value, hosts));
+      if (unlisted !== null) return respond(c, unlisted);
+      const plan = planOf(operation.value, c.req.valid('header'));
       return plan.type === 'ok' ? write(c, plan.value, parts) : respond(c, plan.problem);
     });
   }
@@ -106,13 +113,26 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
   });
 }
 
+/** Returns a problem if the body has a client that the parameter `hosts` does not list. */
+function findUnlistedClient(operation: RuleCommand, listed: ReadonlySet<string> | null): Problem | null {
+  const unlisted = listed === null ? undefined : clientsOf(operation).find((client) => !listed.has(client));
+  if (unlisted === undefined) return null;
+  return badRequest(
+    `the body has rules for ${unlisted}, which the parameter "hosts" does not list; add the client to the parameter, or omit the parameter`,
+  );
+}
+
+function clientsOf(operation: RuleCommand): readonly string[] {
+  return operation.type === 'setRules' ? operation.rules.map(([client]) => client) : operation.hosts;
+}
+
 /** Adds the conditions in the headers to an operation. They must hold for each client that the write lists. */
 function planOf(operation: RuleCommand, headers: Headers): Checked<WritePlan> {
   const operations = [operation];
   const conditions = conditionsAt(headers, { tree: 'rules', path: ROOT });
   if (conditions.type === 'problem') return conditions;
   if (conditions.value.length === 0) return ok({ operations });
-  const clients = operation.type === 'setRules' ? operation.rules.map(([client]) => client) : operation.hosts;
+  const clients = clientsOf(operation);
   if (clients.length === 0 || clients.length > MAX_CONDITIONAL_CLIENTS) {
     const expected = `1 to ${MAX_CONDITIONAL_CLIENTS} clients, not ${clients.length}`;
     return refuse(badRequest(`a write with If-Match or If-None-Match must specify ${expected}`));

@@ -81,3 +81,28 @@ test('the rules of all clients are read in pages, each client once', async () =>
   expect(new Set(Object.keys(Object(found)))).toEqual(new Set(hosts));
   expect(page.mock.calls.length).toBeGreaterThan(2);
 });
+
+test.each(['PUT', 'POST'])(
+  '%s accepts the parameter hosts, unless the body has other clients',
+  async (method) => {
+    const node = new TestNode();
+    await node.write(method, '/v1/rule?hosts=10.1.0.1,0::1,10.1.0.9', { '10.1.0.1': RULES, '::1': RULES });
+    await node.write(method, '/v1/rule?hosts=', { '10.1.0.2': RULES });
+    await node.write(method, '/v1/rule?hosts=10.1.0.1&network=red', { '10.1.0.1@red': RULES });
+    for (const hosts of ['10.1.0.1', '10.1.0.1,10.1.0.3@red', '10.1.0.1,web-3']) {
+      const refused = await node.manage(method, `/v1/rule?hosts=${hosts}`, {
+        '10.1.0.1': [],
+        '10.1.0.3': [],
+      });
+      expect([refused.status, await refused.text()]).toEqual([
+        400,
+        expect.stringContaining('rules for 10.1.0.3'),
+      ]);
+    }
+    expect(await (await get(node, '/v1/rule')).json()).toEqual({
+      '10.1.0.1': RULES,
+      '10.1.0.2': RULES,
+      '::1': RULES,
+    });
+  },
+);
