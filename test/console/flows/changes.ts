@@ -124,4 +124,19 @@ export function changeFlows(stage: Stage): void {
     await tab.shows(states, ['0 applied 2 failed 0 delivered 0 behind 1 idle']);
     await tab.sees("1 host was failing before this version. Undoing this version won't fix those failures.");
   });
+
+  test('says that a write may have been applied if it is refused after a lost response', async () => {
+    const { tab } = stage;
+    await tab.go('#/profiles');
+    await tab.button('Add a profile').click();
+    await tab.field('Name').fill('uncertain');
+    await tab.button('Review changes').click();
+    await tab.page.route('**/v1/batch', (route) => route.fulfill({ status: 409, body: 'a conflict' }), {
+      times: 1,
+    });
+    await tab.page.route('**/v1/batch', (route) => route.abort(), { times: 1 });
+    await tab.button('Add the profile').click();
+    await tab.sees('An earlier attempt got no response, so the change may have been applied.');
+    await tab.button('Cancel').click();
+  });
 }

@@ -19,6 +19,11 @@ export function detailsOf(error: Error): ProblemDetails | null {
   return (error as Partial<MetadError>).details ?? null;
 }
 
+/** Whether a failed write may have been applied, or may still be. That includes a refusal after a lost response. */
+export function mayHaveApplied(error: unknown): boolean {
+  return error instanceof Error && (error as Partial<MetadError>).mayHaveApplied === true;
+}
+
 /** Returns the index of the refused operation of a batch. Null if the error is not about an operation. */
 export function operationOf(error: Error): number | null {
   const position = detailsOf(error)?.position;

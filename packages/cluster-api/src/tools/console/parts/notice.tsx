@@ -75,6 +75,9 @@ const ADVICE: Readonly<Record<MetadError['kind'], readonly [title: string, advic
   gone: ['That version is no longer kept', 'A backup may still have it.'],
 };
 
+const EARLIER_ATTEMPT =
+  'An earlier attempt got no response, so the change may have been applied. Check before you repeat it.';
+
 export function asSentence(text: string): string {
   return shortened(/[.!?]$/.test(text) ? text : `${text}.`, MAX_MESSAGE_CHARACTERS);
 }
@@ -83,10 +86,16 @@ export function messageOf(error: unknown): string {
   return asSentence(errorText(error));
 }
 
+function adviceFor(error: unknown): readonly [title: string, advice: string] {
+  if (!(error instanceof MetadError)) return ['The operation failed', ''];
+  const [title, advice] = ADVICE[error.kind];
+  return [title, error.mayHaveApplied && error.kind !== 'unknownOutcome' ? EARLIER_ATTEMPT : advice];
+}
+
 /** Shows an error with advice for its kind. It shows nothing if `error` is null or undefined. */
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
-  const [title, advice] = error instanceof MetadError ? ADVICE[error.kind] : ['The operation failed', ''];
+  const [title, advice] = adviceFor(error);
   return (
     <Notice tone="bad" title={title}>
       <p>{messageOf(error)}</p>

@@ -1,5 +1,6 @@
 import type { WriteOptions, WriteResult } from '@metad/metad-api/client';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { mayHaveApplied } from '../../shared/error-texts.ts';
 import { isKind, useSession } from './session.ts';
 import { announce } from './toast.ts';
 import { useChange } from './use-change.ts';
@@ -45,9 +46,9 @@ export function useWrite(request: unknown): Write {
       });
       return result;
     } catch (error) {
-      if (!isKind(error, 'unknownOutcome') && !isKind(error, 'unavailable')) pendingWrite.current = null;
+      if (!mayHaveApplied(error) && !isKind(error, 'unavailable')) pendingWrite.current = null;
       // An earlier attempt may have been applied, even if this one has saved nothing.
-      const isStillUnknown = isKind(error, 'unavailable') && isKind(state.error, 'unknownOutcome');
+      const isStillUnknown = isKind(error, 'unavailable') && mayHaveApplied(state.error);
       setState({ isBusy: false, error: isStillUnknown ? state.error : error });
       return null;
     } finally {

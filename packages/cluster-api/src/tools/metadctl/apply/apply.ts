@@ -104,7 +104,7 @@ export async function apply(
     nodeWarnings,
     reachReport,
   } = await previewPlan(plan, desired, flags).catch((error: unknown) => {
-    throw explainFailure(error, [], session.signal.aborted);
+    throw explainFailure(error, { isInterrupted: session.signal.aborted });
   });
   const { columnNotes, fixedNames } = desired;
   const describe = () => [...describeTables(desired, flags), describePlan(plan, changes, flags)].join('\n');

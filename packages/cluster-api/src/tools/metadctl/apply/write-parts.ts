@@ -1,14 +1,17 @@
 import type { WriteResult } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
-import { withoutOperation } from '../../shared/error-texts.ts';
+import { mayHaveApplied, withoutOperation } from '../../shared/error-texts.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
+import { CommandError, conflict, statusOf, unavailable } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, partProgress } from '../framework/progress.ts';
 import type { Plan } from './plan.ts';
 
 /** The command gives up after this many attempts in a row to write one part. */
 const MAX_ATTEMPTS = 5;
+
+const UNKNOWN = 'the outcome is unknown: a write got no response, and may have been applied';
+const REPEAT = 'run the command again';
 
 type Outcome = PromiseSettledResult<WriteResult>;
 
@@ -30,6 +33,7 @@ export async function writeParts(
   let { version } = approved;
   let remaining = approved.parts;
   let nextSending: Promise<Outcome> | undefined;
+  let hasUnknownOutcome = false;
   try {
     for (let attempts = 0; remaining[0] !== undefined;) {
       show(results.length, results.length + remaining.length);
@@ -48,6 +52,8 @@ export async function writeParts(
       const next = await nextSending;
       nextSending = undefined;
       if (next?.status === 'fulfilled') results.push(next.value);
+      hasUnknownOutcome ||=
+        mayHaveApplied(outcome.reason) || (next?.status === 'rejected' && mayHaveApplied(next.reason));
       if (statusOf(outcome.reason) !== 412) throw outcome.reason;
       // A part that was sent early may have failed only because it arrived before its predecessor. Send it again.
       if (wasSentEarly && next?.status !== 'fulfilled') continue;
@@ -58,7 +64,7 @@ export async function writeParts(
     }
     return results;
   } catch (error) {
-    throw explainFailure(error, results, signal.aborted);
+    throw explainFailure(error, { results, hasUnknownOutcome, isInterrupted: signal.aborted });
   } finally {
     hideProgress();
   }
@@ -82,21 +88,36 @@ function hasOnlyApprovedChanges(plan: Plan, approved: Plan): boolean {
   );
 }
 
+interface Progress {
+  readonly results?: readonly WriteResult[];
+  /** Whether a write that is not among the results may have been applied. */
+  readonly hasUnknownOutcome?: boolean;
+  readonly isInterrupted: boolean;
+}
+
 /** Adds to an error how far the plan got. */
 export function explainFailure(
   error: unknown,
-  results: readonly WriteResult[],
-  isInterrupted: boolean,
+  { results = [], hasUnknownOutcome = false, isInterrupted }: Progress,
 ): unknown {
   if (!(error instanceof Error)) return error;
   const done = `${plural(results.length, 'write')} succeeded, up to version ${results.at(-1)?.version}; run the command again to make the remaining changes`;
   // The write that was under way can still take effect.
   if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: at least ${done}\n`);
   if (isInterrupted) return error;
-  const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
-  const none = isRefused ? 'nothing was written' : 'run the command again';
-  const message = `${withoutOperation(error)}; ${results.length > 0 ? done : none}`;
+  let outcome: string;
+  if (hasUnknownOutcome)
+    outcome = results.length > 0 ? `${UNKNOWN}; at least ${done}` : `${UNKNOWN}; ${REPEAT}`;
+  else if (results.length > 0) outcome = done;
+  else outcome = isRefusal(error) ? 'nothing was written' : REPEAT;
+  const message = `${withoutOperation(error)}; ${outcome}`;
+  if (hasUnknownOutcome && Object(error).kind !== 'unknownOutcome') return unavailable(printable(message));
   if (statusOf(error) === 409) return conflict(printable(message));
   error.message = message;
   return error;
+}
+
+function isRefusal(error: Error): boolean {
+  const status = statusOf(error);
+  return error instanceof CommandError || (typeof status === 'number' && status < 500);
 }

@@ -1,4 +1,5 @@
 import { reasonOf } from '../../../common/process/reason.ts';
+import { mayHaveApplied, withoutOperation } from '../../shared/error-texts.ts';
 import { printable } from '../../shared/text.ts';
 
 /** The exit codes of metadctl. */
@@ -60,7 +61,16 @@ export function onStatus<T>(status: number, fallback: T): (error: unknown) => T 
 
 /** A handler for `catch` that gives a 409 the exit code of a conflict. */
 export function rethrowConflict(error: unknown): never {
+  rethrowUncertainRefusal(error);
   throw error instanceof Error && statusOf(error) === 409 ? conflict(printable(error.message)) : error;
+}
+
+/** Throws if the error refuses only the last attempt of a write, and an earlier attempt may have been applied. */
+export function rethrowUncertainRefusal(error: unknown): void {
+  if (!(error instanceof Error) || !mayHaveApplied(error) || Object(error).kind === 'unknownOutcome') return;
+  throw unavailable(
+    `${printable(withoutOperation(error))}; the outcome is unknown, because an earlier attempt got no response and may have been applied; check the result before you run the command again`,
+  );
 }
 
 /** Runs a synchronous step, and turns its error into a CommandError that begins with `failure`. */

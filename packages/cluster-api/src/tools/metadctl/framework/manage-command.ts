@@ -6,7 +6,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { expiredNodeAdvice, readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, failingAs, usageError } from './command-error.ts';
+import { CommandError, EXIT, failingAs, rethrowUncertainRefusal, usageError } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import { failureAdvice } from './failure-advice.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
@@ -247,6 +247,7 @@ export async function withConnection<T>(
     });
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
+    rethrowUncertainRefusal(error);
     const { message, exitCode } = explain(error, flags);
     throw new CommandError([message, ...adviceFor(error, hasSentWrite)].join('. '), exitCode);
   } finally {

@@ -6,7 +6,7 @@ import { warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
 import { unplannedDifferences } from '../../shared/previews.ts';
 import { describeReach } from '../../shared/reach.ts';
 import { plural } from '../../shared/text.ts';
-import { conflict, onStatus, rethrowConflict, statusOf } from './command-error.ts';
+import { conflict, onStatus, rethrowConflict, rethrowUncertainRefusal, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { formatDifferences, printedChanges } from './format-differences.ts';
 import { type ManageCommand, type ManageSession, manageCommand } from './manage-command.ts';
@@ -159,7 +159,7 @@ export async function writeRetrying(
       const plan = await withPreview(await makePlan(), flags, session).catch(onStatus(412, null));
       if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
         return await confirmAndSend(plan, flags, session);
-      const result = plan && (await send(plan, session).catch(onStatus(412, null)));
+      const result = plan && (await withAdvice(send(plan, session)).catch(onStatus(412, null)));
       if (plan !== null && result !== null) {
         showDifferences(plan, flags, session);
         return showResult(plan, result, session);
@@ -257,11 +257,12 @@ function question(changed: number, removed: number): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}?`;
 }
 
-/** Tells the user what a failed condition means. */
+/** Tells the user what a refusal means for the write. */
 async function withAdvice<T>(writing: Promise<T>): Promise<T> {
   try {
     return await writing;
   } catch (error) {
+    rethrowUncertainRefusal(error);
     if (error instanceof Error && 'kind' in error && error.kind === 'preconditionFailed')
       error.message = CHANGED_MEANWHILE;
     throw error;

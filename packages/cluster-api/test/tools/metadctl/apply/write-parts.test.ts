@@ -60,6 +60,32 @@ test('a later part that got through is counted', async () => {
   await expect(cluster({ a: new Error('cut') }).write('abc')).rejects.toThrow(/^cut; 1 write succeeded/);
 });
 
+const lost = () => new MetadError('unknownOutcome', 'timed out', { mayHaveApplied: true });
+const refused = (status: number, mayHaveApplied = false) =>
+  new MetadError('invalid', 'refused', { status, mayHaveApplied });
+
+test.for([
+  ['a lost response', { a: lost(), 'early b': lost() }, 'timed out; the outcome is unknown'],
+  [
+    'a refusal after a lost response',
+    { a: refused(409, true), 'early b': FAILED },
+    'refused; the outcome is unknown',
+  ],
+  [
+    'a refusal beside a lost response',
+    { a: refused(400), 'early b': lost() },
+    'refused; the outcome is unknown',
+  ],
+  [
+    'a lost response after a success',
+    { 'early b': lost() },
+    'may have been applied; at least 1 write succeeded',
+  ],
+  ['a refusal', { a: refused(400), 'early b': FAILED }, 'refused; nothing was written'],
+] as const)('the error says what is known after %s', async ([, faults, text]) => {
+  await expect(cluster({ ...faults }).write('ab')).rejects.toThrow(text);
+});
+
 test('a log gets a line of progress every ten seconds', () => {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
