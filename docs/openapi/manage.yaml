@@ -7327,6 +7327,17 @@ paths:
             type: string
             default: application/json
         - schema:
+            type: array
+            items:
+              type: string
+            description: If given, the body may contain only these clients
+          required: false
+          description: If given, the body may contain only these clients
+          style: form
+          explode: false
+          name: hosts
+          in: query
+        - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
             description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
@@ -7477,6 +7488,17 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: array
+            items:
+              type: string
+            description: If given, the body may contain only these clients
+          required: false
+          description: If given, the body may contain only these clients
+          style: form
+          explode: false
+          name: hosts
+          in: query
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
