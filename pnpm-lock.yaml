@@ -97,7 +97,7 @@ catalogs:
       specifier: 4.7.4
       version: 4.7.4
 
-packageExtensionsChecksum: sha256-nKWSfIGSGMGlCJVrO1e4m393wP4Vd8ujzd19YaPIvlw=
+packageExtensionsChecksum: sha256-bhFGutngX6fp83/mCVF3mpEOkIiPcFkwb3YZgKhg5DM=
 
 importers:
 
@@ -121,27 +121,66 @@ importers:
       '@metad/raft-core':
         specifier: workspace:*
         version: link:packages/raft-core
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 3.2.0(@peculiar/asn1-schema@3.3.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@tanstack/virtual-core':
+        specifier: 'catalog:'
+        version: 3.22.6
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.13
+      age-encryption:
+        specifier: 'catalog:'
+        version: 0.4.0
+      aws4fetch:
+        specifier: 'catalog:'
+        version: 1.0.20
       axe-core:
         specifier: 4.14.2
         version: 4.14.2
+      commander:
+        specifier: 'catalog:'
+        version: 15.1.0
+      csv-parse:
+        specifier: 'catalog:'
+        version: 7.0.3
+      csv-stringify:
+        specifier: 'catalog:'
+        version: 6.9.0
+      diff:
+        specifier: 'catalog:'
+        version: 10.0.1
       fast-check:
         specifier: 'catalog:'
         version: 5.0.1
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.3
+      js-yaml:
+        specifier: 'catalog:'
+        version: 5.7.1
       playwright-core:
         specifier: 1.64.1
         version: 1.64.1
+      preact:
+        specifier: 'catalog:'
+        version: 11.3.1
       publint:
         specifier: 0.3.25
         version: 0.3.25
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
       rolldown:
         specifier: 1.6.0
         version: 1.6.0
       typescript:
         specifier: 7.1.2
         version: 7.1.2
+      uplot:
+        specifier: 'catalog:'
+        version: 1.6.32
       vite:
         specifier: 'catalog:'
         version: 8.4.6(@types/node@26.6.13)(yaml@2.9.1)
@@ -182,42 +221,18 @@ importers:
       '@metad/raft-core':
         specifier: workspace:*
         version: link:../raft-core
-      '@peculiar/x509':
-        specifier: 'catalog:'
-        version: 3.2.0(@peculiar/asn1-schema@3.3.1(asn1js@4.1.0))(asn1js@4.1.0)
-      '@tanstack/virtual-core':
-        specifier: 'catalog:'
-        version: 3.22.6
-      age-encryption:
-        specifier: 'catalog:'
-        version: 0.4.0
-      aws4fetch:
-        specifier: 'catalog:'
-        version: 1.0.20
       better-sqlite3:
         specifier: 'catalog:'
         version: 13.3.0
       commander:
         specifier: 'catalog:'
         version: 15.1.0
-      csv-parse:
-        specifier: 'catalog:'
-        version: 7.0.3
-      csv-stringify:
-        specifier: 'catalog:'
-        version: 6.9.0
-      diff:
-        specifier: 'catalog:'
-        version: 10.0.1
       hono:
         specifier: 'catalog:'
         version: 5.0.10
       jose:
         specifier: 'catalog:'
         version: 6.3.3
-      js-yaml:
-        specifier: 'catalog:'
-        version: 5.7.1
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.6
@@ -227,18 +242,9 @@ importers:
       pino-pretty:
         specifier: 'catalog:'
         version: 13.2.0
-      preact:
-        specifier: 'catalog:'
-        version: 11.3.1
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
-      reflect-metadata:
-        specifier: 'catalog:'
-        version: 0.2.2
-      uplot:
-        specifier: 'catalog:'
-        version: 1.6.32
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -249,9 +255,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.13
-      vite:
-        specifier: 'catalog:'
-        version: 8.4.6(@types/node@26.6.13)(yaml@2.9.1)
 
   packages/kv-store:
     dependencies:

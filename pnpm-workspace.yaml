@@ -12,8 +12,8 @@ allowBuilds:
   better-sqlite3: false
   msgpackr-extract: false
 
-# The tools of the workspace. They are not in package.json, because npm reads that file when it installs from a Git URL, and
-# knows neither "workspace:" nor "catalog:".
+# The dependencies of the root package. They are not in package.json, because npm reads that file when it installs from a
+# Git URL, and knows neither "workspace:" nor "catalog:".
 packageExtensions:
   metad:
     dependencies:
@@ -33,6 +33,20 @@ packageExtensions:
       typescript: 7.1.2
       vite: "catalog:"
       vitest: "catalog:"
+      # The libraries of metadctl and the console. Their bundles contain them.
+      "@peculiar/x509": "catalog:"
+      "@tanstack/virtual-core": "catalog:"
+      age-encryption: "catalog:"
+      aws4fetch: "catalog:"
+      commander: "catalog:"
+      csv-parse: "catalog:"
+      csv-stringify: "catalog:"
+      diff: "catalog:"
+      jose: "catalog:"
+      js-yaml: "catalog:"
+      preact: "catalog:"
+      reflect-metadata: "catalog:"
+      uplot: "catalog:"
       yaml: "catalog:"
       zod: "catalog:"
     optionalDependencies:

@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
-import { modulesOf } from '../packages/cluster-api/bundle.mjs';
+import { modulesOf } from './bundle.mjs';
 import { componentsOf, writeLicences } from './licences.mjs';
 import { buildNpmPackage } from './program.mjs';
 import { ROOT, VERSION } from './workspace.mjs';

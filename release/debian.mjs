@@ -1,7 +1,7 @@
 import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { COMPLETION_FILES } from '../packages/cluster-api/src/tools/metadctl/completion/completion.ts';
+import { COMPLETION_FILES } from '../integrations/metadctl/src/completion/completion.ts';
 import { installedSize, writeDebianPackage } from './archives.ts';
 import { manPages } from './man-pages.ts';
 import { ARCHITECTURES, VERSION } from './workspace.mjs';

@@ -3,7 +3,7 @@
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { bundleConsole, modulesOf } from '../packages/cluster-api/bundle.mjs';
+import { bundleConsole, modulesOf } from './bundle.mjs';
 import { buildClient } from './client.mjs';
 import { bundleHttpStack, type Manifest, shareHttpStack } from './http-stack.ts';
 import { componentsOf, writeLicences } from './licences.mjs';

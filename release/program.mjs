@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundle } from '../packages/cluster-api/bundle.mjs';
+import { bundle } from './bundle.mjs';
 import { componentsOf, npmComponent, writeLicences } from './licences.mjs';
 import { normalizeModes, ROOT, readManifest, run, VERSION } from './workspace.mjs';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { isLong, isShortPass, SHORT_PASS } from './runner/effort.ts';
-import { SLOW_IN_PACKAGES } from './runner/parts.ts';
+import { SLOW_IN_PACKAGES, UNIT_TESTS } from './runner/parts.ts';
 
 // A terminal that is set up for a cluster, as in the README, must not direct the tests to it.
 for (const name of Object.keys(process.env)) if (name.startsWith('METADCTL_')) delete process.env[name];
@@ -59,7 +59,7 @@ const PROJECTS: TestProjectInlineConfiguration[] = [
     test: {
       ...SHARED_PROCESS,
       name: 'quick',
-      include: ['packages/*/test/**/*.test.ts'],
+      include: [`${UNIT_TESTS}.test.ts`],
       exclude: [...OWN_PROCESS, ...SLOW_IN_PACKAGES],
     },
   },

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { buildProgram } from '../../packages/cluster-api/src/tools/metadctl/program.ts';
+import { buildProgram } from '../../integrations/metadctl/src/program.ts';
 import { metadctl } from '../harness/metadctl.ts';
 
 // Types the options of metadctl as a user would. Every line ends in a usage error, so no command runs.

@@ -2,26 +2,20 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  changedKeys,
-  mappingText,
-} from '../../packages/cluster-api/src/tools/console/changes/mapping-text.ts';
-import { mergeText } from '../../packages/cluster-api/src/tools/console/changes/merge-text.ts';
-import { ratesOf, withGaps } from '../../packages/cluster-api/src/tools/console/cluster/metric-samples.ts';
+import { changedKeys, mappingText } from '../../integrations/console/src/changes/mapping-text.ts';
+import { mergeText } from '../../integrations/console/src/changes/merge-text.ts';
+import { ratesOf, withGaps } from '../../integrations/console/src/cluster/metric-samples.ts';
 import {
   mergeValues,
   operationsOf,
   sourceOf,
   valuesIn,
-} from '../../packages/cluster-api/src/tools/console/data/content.ts';
-import { copyGrant } from '../../packages/cluster-api/src/tools/console/hosts/copy-grant.ts';
-import { mergeRules } from '../../packages/cluster-api/src/tools/console/hosts/rule-edits.ts';
-import {
-  applyEdit,
-  normalized,
-} from '../../packages/cluster-api/src/tools/console/parts/carriage-returns.ts';
-import { withDerivedRules } from '../../packages/cluster-api/src/tools/shared/derived-rules.ts';
-import { csvLine } from '../../packages/cluster-api/src/tools/shared/spreadsheet-cells.ts';
+} from '../../integrations/console/src/data/content.ts';
+import { copyGrant } from '../../integrations/console/src/hosts/copy-grant.ts';
+import { mergeRules } from '../../integrations/console/src/hosts/rule-edits.ts';
+import { applyEdit, normalized } from '../../integrations/console/src/parts/carriage-returns.ts';
+import { withDerivedRules } from '../../integrations/operator-shared/src/derived-rules.ts';
+import { csvLine } from '../../integrations/operator-shared/src/spreadsheet-cells.ts';
 
 const values = (byPath: Record<string, string>) => new Map(Object.entries(byPath));
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { nodeId } from '@metad/raft-core';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { issueAuthority, issueNode } from '../../packages/cluster-api/src/common/certificates/issue.ts';
+import { issueAuthority, issueNode } from '../../integrations/metadctl/src/certificates/issue.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
 import { FILE, Hypervisor, whyNoHypervisor } from '../harness/hypervisor.ts';
 import { metadctl, metadctlOk } from '../harness/metadctl.ts';

@@ -1,19 +1,15 @@
 import { MetadError, type ProblemDetails } from '@metad/metad-api/client';
 import { describe, expect, test } from 'vitest';
-import { valuesIn } from '../../packages/cluster-api/src/tools/console/data/content.ts';
-import {
-  errorText,
-  labelOf,
-  warningsIn,
-} from '../../packages/cluster-api/src/tools/console/state/wording.ts';
+import { valuesIn } from '../../integrations/console/src/data/content.ts';
+import { errorText, labelOf, warningsIn } from '../../integrations/console/src/state/wording.ts';
 import {
   bootFileSubject,
   type Difference,
   differencesIn,
   isSecret,
   reversed,
-} from '../../packages/cluster-api/src/tools/shared/differences.ts';
-import { differencesOf } from '../../packages/cluster-api/src/tools/shared/values.ts';
+} from '../../integrations/operator-shared/src/differences.ts';
+import { differencesOf } from '../../integrations/operator-shared/src/values.ts';
 
 describe("the console's words", () => {
   test.for<[Partial<ProblemDetails>, string]>([

@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Finding } from '../../packages/cluster-api/src/tools/shared/health.ts';
+import type { Finding } from '../../integrations/operator-shared/src/health.ts';
 import { type Cluster, useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../harness/script-process.ts';
@@ -10,7 +10,7 @@ import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../runner/skips.ts';
 import { compilePreload } from './causes/preload.ts';
 
-// What check health says of real nodes. packages/cluster-api/test/tools/shared/health.test.ts has the table of all cases.
+// What check health says of real nodes. integrations/operator-shared/test/health.test.ts has the table of all cases.
 
 /** A node is stale after five election timeouts. */
 const QUICK = ['--election_timeout', '600ms'];

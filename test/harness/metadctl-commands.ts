@@ -1,4 +1,4 @@
-import { buildProgram } from '../../packages/cluster-api/src/tools/metadctl/program.ts';
+import { buildProgram } from '../../integrations/metadctl/src/program.ts';
 
 type Command = ReturnType<typeof buildProgram>;
 

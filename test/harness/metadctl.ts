@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { runCommandLine } from '../../packages/cluster-api/src/tools/metadctl/command-line.ts';
+import { runCommandLine } from '../../integrations/metadctl/src/command-line.ts';
 import { METADCTL, ScriptProcess, testEnvironment } from './script-process.ts';
 
 export interface Ran {

@@ -7,8 +7,8 @@ import { PassThrough, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { nodeId } from '@metad/raft-core';
-import { issueAuthority, issueNode } from '../../packages/cluster-api/src/common/certificates/issue.ts';
-import { signCertificate } from '../../packages/cluster-api/src/common/certificates/sign.ts';
+import { issueAuthority, issueNode } from '../../integrations/metadctl/src/certificates/issue.ts';
+import { signCertificate } from '../../integrations/metadctl/src/certificates/sign.ts';
 import { HEALTHY } from '../../packages/metad-api/test/support/test-gateway.ts';
 
 // A gateway's side of the protocol, without the packet path.

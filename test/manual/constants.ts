@@ -6,10 +6,10 @@ import { read } from './markdown.ts';
 
 /**
  * Evaluates an expression over the top-level constants of a source file, such as `LIMITS.maxBytes`. The file is given as
- * `PACKAGE/PATH`, without `src` and `.ts`.
+ * `PACKAGE/PATH` or `metadctl/PATH`, without `src` and `.ts`.
  */
 export function constant(file: string, expression: string): number {
-  const path = `packages/${file.replace('/', '/src/')}.ts`;
+  const path = `${file.startsWith('metadctl/') ? 'integrations' : 'packages'}/${file.replace('/', '/src/')}.ts`;
   const value = evaluate(path, expression);
   if (typeof value !== 'number') throw new Error(`${expression} in ${path} is not a number`);
   return value;

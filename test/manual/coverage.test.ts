@@ -17,7 +17,7 @@ function namesIn(files: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].map(([, name = '']) => name);
 }
 
-const HEALTH = 'packages/cluster-api/src/tools/{shared/*,metadctl/admin/health}.ts';
+const HEALTH = 'integrations/{operator-shared/src/*,metadctl/src/admin/health}.ts';
 const API = 'packages/metad-api/src';
 
 test.for([

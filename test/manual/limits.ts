@@ -97,12 +97,12 @@ const HOSTS: readonly Row[] = [
   ],
   [
     'hosts in one `metadctl host edit`',
-    count('cluster-api/tools/metadctl/hosts/several-hosts', 'MAX_EDITED_HOSTS'),
+    count('metadctl/hosts/several-hosts', 'MAX_EDITED_HOSTS'),
     'the command fails',
   ],
   [
     'total size of the boot files in a CSV import',
-    size('cluster-api/tools/metadctl/desired-state/read-table', 'MAX_BOOT_BYTES'),
+    size('metadctl/desired-state/read-table', 'MAX_BOOT_BYTES'),
     'the command fails',
   ],
   ["a guest's boot report", `${size(REPORT, 'MAX_BOOT_BYTES')}, ${count(REPORT, 'MAX_KEYS')} keys`, '400'],
@@ -295,7 +295,7 @@ const RETENTION: readonly Row[] = [
   ],
   [
     'a compressed backup in a bucket',
-    size('cluster-api/tools/metadctl/backup-targets/bucket', 'MAX_OBJECT_BYTES'),
+    size('metadctl/backup-targets/bucket', 'MAX_OBJECT_BYTES'),
     'the backup fails',
   ],
 ];
@@ -367,7 +367,7 @@ const ACCESS: readonly Row[] = [
   ],
   [
     'recipient keys of an encrypted backup',
-    count('cluster-api/tools/metadctl/backups/age-encryption', 'MAX_RECIPIENTS'),
+    count('metadctl/backups/age-encryption', 'MAX_RECIPIENTS'),
     'the backup fails',
   ],
 ];

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EXIT } from '../../packages/cluster-api/src/tools/metadctl/framework/command-error.ts';
+import { EXIT } from '../../integrations/metadctl/src/framework/command-error.ts';
 import { type ListedCommand, listedCommands } from '../harness/metadctl-commands.ts';
 import { ROOT } from '../runner/parts.ts';
 import { sectionsWithoutRepeats } from './markdown.ts';

@@ -106,7 +106,9 @@ test('the guide can be read in an hour', () => {
 
 test('the links in messages, alerts, packages and the previous release lead to their page', () => {
   const shipped = files.filter(({ path }) =>
-    /^(packages\/[^/]+\/src|release|examples)\/.*(?<!\.md)$|^integrations\/.*(?<!_test)\.go$/.test(path),
+    /^((packages|integrations)\/[^/]+\/src|release|examples)\/.*(?<!\.md)$|^integrations\/.*(?<!_test)\.go$/.test(
+      path,
+    ),
   );
   const links = shipped.flatMap(
     ({ text }) => text.match(/(?<!integrations\/)\bdocs\/[\w./-]+\.md(#[\w-]+)?/g) ?? [],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EXIT } from '../../packages/cluster-api/src/tools/metadctl/framework/command-error.ts';
+import { EXIT } from '../../integrations/metadctl/src/framework/command-error.ts';
 import { InProcessSite } from './site.ts';
 
 const ADDRESS = '10.0.0.5';

@@ -1,8 +1,8 @@
 import { MetadClient } from '@metad/metad-api/client';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/framework/format-differences.ts';
-import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
+import { printedChanges } from '../../integrations/metadctl/src/framework/format-differences.ts';
+import { type Difference, differencesIn } from '../../integrations/operator-shared/src/differences.ts';
 import type { ChangePage } from '../../packages/metad-api/src/client/documents.ts';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { waitFor } from '../harness/wait-for.ts';

@@ -116,9 +116,9 @@ export const SOURCE_RULES: readonly Rule[] = [
       'packages/cluster-api/src/server/process/recent-log.ts',
       'packages/cluster-api/src/server/tls/connect.ts',
       'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
-      'packages/cluster-api/src/tools/console/state/wording.ts',
-      'packages/cluster-api/src/tools/metadctl/desired-state/read-table.ts',
-      'packages/cluster-api/src/tools/metadctl/framework/context-file.ts',
+      'integrations/console/src/state/wording.ts',
+      'integrations/metadctl/src/desired-state/read-table.ts',
+      'integrations/metadctl/src/framework/context-file.ts',
       // An old stored record has its cause only as text.
       'packages/kv-store/src/log/repair-record.ts',
     ],

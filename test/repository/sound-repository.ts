@@ -29,8 +29,8 @@ export const SOUND: Texts = {
   'packages/kv-store/test/log/one.test.ts': '',
   'packages/kv-store/test/log/one.crash.test.ts': '',
   'packages/kv-store/test/support/fixtures.ts': '',
-  'packages/cluster-api/src/server/for-tools.ts': "export { SETTINGS } from './config/one.ts';",
-  'packages/cluster-api/src/tools/metadctl/program.ts':
+  'packages/cluster-api/src/internal.ts': "export { SETTINGS } from './config/one.ts';",
+  'integrations/metadctl/src/program.ts':
     "import '../../common/one.ts';\nimport '../../server/for-tools.ts';\nimport '../shared/one.ts';",
   'test/open.test.ts': "expect(open).not.toThrow();\nexpect(close).toThrow('closed');",
 };

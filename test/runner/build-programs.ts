@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const BUNDLE = fileURLToPath(new URL('../../packages/cluster-api/bundle.mjs', import.meta.url));
+const BUNDLE = fileURLToPath(new URL('../../release/bundle.mjs', import.meta.url));
 
 /** Builds `metad` and `metadctl`, so that tests start the current sources. */
 export function setup(): void {

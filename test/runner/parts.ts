@@ -11,7 +11,13 @@ export type Parts = ReadonlyMap<string, readonly string[]>;
 
 type Patterns = Readonly<Record<string, readonly string[]>>;
 
-/** The packages' tests that take about two seconds of processor time or more, and folders with many such tests. */
+/** The folders whose subfolders have their own tests: the packages, and the operator's tools. */
+const OWNERS = '{packages,integrations}';
+
+/** The tests that lie beside their sources. */
+export const UNIT_TESTS = `${OWNERS}/*/test/**/*`;
+
+/** The unit tests that take about two seconds of processor time or more, and folders with many such tests. */
 export const SLOW_IN_PACKAGES = [
   '*/test/**/*.model',
   'cluster-api/test/server/api/routes/cluster-app',
@@ -21,7 +27,6 @@ export const SLOW_IN_PACKAGES = [
   'cluster-api/test/server/node/consensus/node',
   'cluster-api/test/server/node/founding/founding',
   'cluster-api/test/server/node/snapshots/snapshots',
-  'cluster-api/test/tools/metadctl/access/cert',
   'kv-store/test/{data-directory,restore,store.crash-points,store.durability,store.kill,store.repair,store}',
   'kv-store/test/apply/checksums/row-checksums',
   'kv-store/test/apply/command-applier',
@@ -59,9 +64,10 @@ export const SLOW_IN_PACKAGES = [
   'metad-api/test/features/profiles/*',
   'metad-api/test/features/ranges/*',
   'metad-api/test/features/search/*',
+  'metadctl/test/access/cert',
   'raft-core/test/raft.cost',
   'raft-core/test/simulation/linearizability',
-].map((pattern) => `packages/${pattern}.test.ts`);
+].map((pattern) => `${OWNERS}/${pattern}.test.ts`);
 
 /** What `npm test` runs besides the packages' tests. Each file is named, so that no new one joins unnoticed. */
 const NAMED_IN_MAIN = [
@@ -78,14 +84,14 @@ const NAMED_IN_MAIN = [
 
 const SLOW_FILES = find(...SLOW_IN_PACKAGES);
 const MAIN = [
-  ...find('packages/*/test/**/*.test.ts').filter((file) => !SLOW_FILES.includes(file)),
+  ...find(`${UNIT_TESTS}.test.ts`).filter((file) => !SLOW_FILES.includes(file)),
   ...NAMED_IN_MAIN.map((name) => `${name}.test.ts`),
 ];
 
 /** The parts after `main`. `broad` has all else that needs no real node, and real nodes for each main path. */
 const FOR_EACH_CHANGE: Patterns = {
   broad: [
-    'packages/*/test/**/*',
+    UNIT_TESTS,
     'test/runner/{find-programs,parts}',
     'test/integrations/go',
     'test/compatibility/stored-data',
@@ -114,7 +120,7 @@ const FOR_EACH_CHANGE: Patterns = {
 const LONG: Patterns = {
   rollouts: ['packages/metad-api/test/**/rollout.model'],
   models: ['packages/metad-api/test/**/*.model'],
-  packages: ['packages/*/test/**/*'],
+  packages: [UNIT_TESTS],
   simulation: ['test/simulation/**/*'],
   operators: ['test/operators/*'],
   'fault-rounds': ['test/faults/{kill-loop,waits}'],
@@ -147,7 +153,7 @@ function find(...patterns: string[]): string[] {
 
 /** A file belongs to the first part that matches it. The last part matches all, so no file is left out. */
 function divide(patterns: Patterns, taken: readonly string[] = []): Parts {
-  const files = find('packages/*/test/**/*.test.ts', 'test/**/*.test.ts');
+  const files = find(`${UNIT_TESTS}.test.ts`, 'test/**/*.test.ts');
   let left = files.filter((file) => !file.startsWith('test/system/') && !taken.includes(file));
   const parts = new Map<string, readonly string[]>();
   for (const [name, own] of Object.entries(patterns)) {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parse, parseDocument } from 'yaml';
-import { ContextFile } from '../../packages/cluster-api/src/tools/metadctl/framework/context-file.ts';
-import { formatYaml } from '../../packages/cluster-api/src/tools/shared/files/format-yaml.ts';
+import { ContextFile } from '../../integrations/metadctl/src/framework/context-file.ts';
+import { formatYaml } from '../../integrations/operator-shared/src/files/format-yaml.ts';
 import { documentOf } from '../../packages/metad-api/src/core/render/document.ts';
 import { writeYaml } from '../../packages/metad-api/src/core/render/yaml-writer.ts';
 import { jsonOf } from '../../packages/metad-api/src/features/boot-files/files/value.ts';

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { writeOf } from '@metad/kv-store';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
-import { readGatewayFindings } from '../../packages/cluster-api/src/tools/shared/gateway-checks.ts';
+import { readGatewayFindings } from '../../integrations/operator-shared/src/gateway-checks.ts';
 import type { GatewayDetails } from '../../packages/metad-api/src/client/managed-gateways.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/core/settings.ts';
 import { ENROLLMENT_RATE } from '../../packages/metad-api/src/features/enrollment/requests/enroller.ts';

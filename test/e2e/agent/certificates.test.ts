@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import tls from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { issueAuthority, issueClient } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
+import { issueAuthority, issueClient } from '../../../integrations/metadctl/src/certificates/issue.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';

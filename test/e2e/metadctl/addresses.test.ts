@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { beforeAll, expect, test } from 'vitest';
-import { runCommandLine } from '../../../packages/cluster-api/src/tools/metadctl/command-line.ts';
+import { runCommandLine } from '../../../integrations/metadctl/src/command-line.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { EventStreamClient } from '../../harness/event-stream.ts';
 import { send } from '../../harness/http.ts';

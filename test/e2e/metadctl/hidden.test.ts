@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { planChanges } from '../../../packages/cluster-api/src/tools/metadctl/data/data-changes.ts';
+import { planChanges } from '../../../integrations/metadctl/src/data/data-changes.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
 import type { Ran } from '../../harness/metadctl.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ImportBuffer } from '../../../packages/cluster-api/src/tools/metadctl/imports/import-buffer.ts';
+import { ImportBuffer } from '../../../integrations/metadctl/src/imports/import-buffer.ts';
 import { listening } from '../../../packages/metad-api/test/support/listening.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';

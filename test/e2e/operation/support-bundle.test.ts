@@ -7,7 +7,7 @@ import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
+import { issueAuthority, issueNode } from '../../../integrations/metadctl/src/certificates/issue.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { afterAll } from 'vitest';
-import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
+import { issueAuthority, issueNode } from '../../../integrations/metadctl/src/certificates/issue.ts';
 import { testAttacks } from './attacks.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'metad-links-'));

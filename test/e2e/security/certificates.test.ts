@@ -12,8 +12,8 @@ import {
   issueAuthority,
   issueClient,
   issueNode,
-} from '../../../packages/cluster-api/src/common/certificates/issue.ts';
-import type { Credentials } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
+} from '../../../integrations/metadctl/src/certificates/issue.ts';
+import type { Credentials } from '../../../integrations/metadctl/src/certificates/sign.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';

@@ -9,8 +9,8 @@ import {
   issueAuthority,
   issueClient,
   issueNode,
-} from '../../../packages/cluster-api/src/common/certificates/issue.ts';
-import type { Credentials } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
+} from '../../../integrations/metadctl/src/certificates/issue.ts';
+import type { Credentials } from '../../../integrations/metadctl/src/certificates/sign.ts';
 import { connect } from '../../../packages/cluster-api/src/server/tls/connect.ts';
 import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';

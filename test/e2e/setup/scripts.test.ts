@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { commandOf } from '../../../packages/cluster-api/src/tools/metadctl/setup/machine.ts';
+import { commandOf } from '../../../integrations/metadctl/src/setup/machine.ts';
 import { ROOT } from '../../runner/parts.ts';
 import { skipFor } from '../../runner/skips.ts';
 
@@ -11,7 +11,7 @@ const WITH_SHELLCHECK = skipFor(
   spawnSync('shellcheck', ['--version']).status === 0 ? null : 'shellcheck is missing',
 );
 
-test.for(['packages/*/src/**/*.sh', 'release/**/{postinst,prerm,postrm}'])(
+test.for(['integrations/metadctl/src/**/*.sh', 'release/**/{postinst,prerm,postrm}'])(
   'shellcheck accepts %s, which run as root',
   WITH_SHELLCHECK,
   (pattern) => {
@@ -29,7 +29,7 @@ test.for([
   ['the test program, which ignores ACLs with the Rust coreutils', /runuser .*-- (test|\[) /],
   ['apt-get without suspending needrestart', /^(?!.*export [^\n]*NEEDRESTART_SUSPEND=1).*apt-get install/s],
 ] as const)('no script runs %s', ([, pattern]) => {
-  const scripts = globSync(join(ROOT, 'packages/*/src/**/*.sh'));
+  const scripts = globSync(join(ROOT, 'integrations/metadctl/src/**/*.sh'));
   expect(scripts.filter((file) => pattern.test(readFileSync(file, 'utf8')))).toEqual([]);
 });
 

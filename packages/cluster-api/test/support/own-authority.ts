@@ -1,7 +1,10 @@
 import 'reflect-metadata';
 import { generateKeyPairSync } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
-import { type Credentials, signCertificate } from '../../src/common/certificates/sign.ts';
+import {
+  type Credentials,
+  signCertificate,
+} from '../../../../integrations/metadctl/src/certificates/sign.ts';
 
 // Certificates as a company's own CA issues them: with intermediates, and with mistakes.
 

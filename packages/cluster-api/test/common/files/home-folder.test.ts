@@ -1,8 +1,8 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ContextFile } from '../../../../../integrations/metadctl/src/framework/context-file.ts';
 import { absolutePath } from '../../../src/common/values/values.ts';
-import { ContextFile } from '../../../src/tools/metadctl/framework/context-file.ts';
 
 test('a user without a home folder has no contexts, and no files there', () => {
   const homedir = vi.spyOn(os, 'homedir').mockImplementation(() => {

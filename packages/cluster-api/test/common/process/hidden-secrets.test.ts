@@ -1,11 +1,11 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { nodeId } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { runCommandLine } from '../../../../../integrations/metadctl/src/command-line.ts';
 import { withoutTokens } from '../../../src/common/process/hidden-secrets.ts';
 import { loadConfig } from '../../../src/server/config/load-config.ts';
 import { formatInvitation } from '../../../src/server/invitations/invitation-text.ts';
 import { newSecret } from '../../../src/server/invitations/key-pair.ts';
-import { runCommandLine } from '../../../src/tools/metadctl/command-line.ts';
 
 const voters = [{ id: nodeId(1), addr: '127.0.0.1:1', key: newSecret() }];
 const SECRETS = {

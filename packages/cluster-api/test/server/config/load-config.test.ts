@@ -3,7 +3,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { issueAuthority, issueNode } from '../../../src/common/certificates/issue.ts';
+import { issueAuthority, issueNode } from '../../../../../integrations/metadctl/src/certificates/issue.ts';
 import { loadConfig, USAGE_EXIT_CODE } from '../../../src/server/config/load-config.ts';
 import type { NodeConfig } from '../../../src/server/config/node-config.ts';
 import { SETTING_TABLE } from '../../../src/server/config/settings.ts';

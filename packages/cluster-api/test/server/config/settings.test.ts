@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { MetadSettings } from '@metad/metad-api';
 import { nodeId, type RaftConfig } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { issueAuthority, issueNode } from '../../../src/common/certificates/issue.ts';
+import { issueAuthority, issueNode } from '../../../../../integrations/metadctl/src/certificates/issue.ts';
 import { loadConfig } from '../../../src/server/config/load-config.ts';
 import { metadSettings, type NodeConfig, raftConfig } from '../../../src/server/config/node-config.ts';
 import type { SettingName } from '../../../src/server/config/settings.ts';
