@@ -3,7 +3,7 @@
  * thread has its own entry, as `startWorker` expects. The web console goes into the subfolder `console`. The programs also
  * run from the sources, without a bundle:
  *
- *     node packages/cluster-api/src/server/main.ts --help
+ *     node packages/cluster-api/src/main.ts --help
  */
 
 import { isBuiltin } from 'node:module';
@@ -21,12 +21,12 @@ const atRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
  * takes an eighth of a start.
  */
 const GROUPS = {
-  metad: { metad: atRoot('packages/cluster-api/src/server/main.ts') },
-  http: { 'http-worker': atRoot('packages/cluster-api/src/server/api/worker/http-worker.ts') },
+  metad: { metad: atRoot('packages/cluster-api/src/main.ts') },
+  http: { 'http-worker': atRoot('packages/cluster-api/src/api/worker/http-worker.ts') },
   metadctl: { metadctl: atRoot('integrations/metadctl/src/main.ts') },
   workers: {
-    'log-worker': atRoot('packages/cluster-api/src/server/process/log-worker.ts'),
-    'config-reader': atRoot('packages/cluster-api/src/server/daemon/reload/config-reader.ts'),
+    'log-worker': atRoot('packages/cluster-api/src/process/log-worker.ts'),
+    'config-reader': atRoot('packages/cluster-api/src/daemon/reload/config-reader.ts'),
     'lock-watchdog': atRoot('integrations/metadctl/src/data/lock-watchdog.ts'),
     'checkpoint-worker': atRoot('packages/kv-store/src/state/checkpoint-worker.ts'),
     'apply-worker': atRoot('packages/kv-store/src/state/apply-worker.ts'),
@@ -102,7 +102,7 @@ export function modulesOf(outputs) {
     .flatMap(({ output }) => output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])));
 }
 
-/** The names of the files are fixed: see server/api/ports/console-files.ts. */
+/** The names of the files are fixed: see cluster-api's api/ports/console-files.ts. */
 export function bundleConsole(outDir) {
   return buildPage({
     configFile: false,

@@ -26,8 +26,7 @@ export async function buildLibraries(work: string, out: string): Promise<void> {
     writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
     cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
     cpSync(join(ROOT, 'packages', name, 'README.md'), join(dir, 'README.md'));
-    const built =
-      name === 'cluster-api' ? [await bundleConsole(join(dir, 'src/server/api/ports/console'))] : [];
+    const built = name === 'cluster-api' ? [await bundleConsole(join(dir, 'src/api/ports/console'))] : [];
     writeLicences(dir, componentsOf([...modulesOf(built), ...bundled]), `@metad/${name}`);
     buildNpmPackage(dir, out);
   }

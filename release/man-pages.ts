@@ -1,5 +1,5 @@
 import { buildProgram } from '../integrations/metadctl/src/program.ts';
-import { loadConfig } from '../packages/cluster-api/src/server/config/load-config.ts';
+import { loadConfig } from '../packages/cluster-api/src/config/load-config.ts';
 
 // Makes the man pages from the programs' help, so that the two can't differ.
 

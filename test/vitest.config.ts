@@ -23,8 +23,8 @@ function dataFolder(): string {
 
 /** Tests that replace a module with `vi.mock`, or check all open handles of their process. */
 const OWN_PROCESS = [
-  'packages/cluster-api/test/server/node/calls/feature-levels.test.ts',
-  'packages/cluster-api/test/server/peers/tcp-transport.stop.test.ts',
+  'packages/cluster-api/test/node/calls/feature-levels.test.ts',
+  'packages/cluster-api/test/peers/tcp-transport.stop.test.ts',
   'packages/kv-store/test/log/log-store.failed-sync.test.ts',
   'packages/kv-store/test/commands/feature-level.test.ts',
 ];

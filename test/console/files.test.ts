@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { withConsole } from '../../packages/cluster-api/src/server/api/ports/console-files.ts';
+import { withConsole } from '../../packages/cluster-api/src/api/ports/console-files.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { type Request, send } from '../harness/http.ts';
 

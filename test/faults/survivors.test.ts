@@ -8,7 +8,7 @@ import {
   lostCommitMessage,
   quarantineMessage,
   writeQuarantine,
-} from '../../packages/cluster-api/src/server/node/membership/data-directory.ts';
+} from '../../packages/cluster-api/src/node/membership/data-directory.ts';
 import { writeOf } from '../../packages/kv-store/src/commands/command.ts';
 import type { Store } from '../../packages/kv-store/src/store.ts';
 import {

@@ -1,8 +1,8 @@
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
-import { type DialOutcome, dial } from '../../packages/cluster-api/src/server/peers/dial.ts';
-import { dialHeaders } from '../../packages/cluster-api/src/server/peers/handshake/handshake.ts';
-import { SUPPORTED_PROTOCOLS } from '../../packages/cluster-api/src/server/peers/wire/protocol.ts';
-import type { WaysToConnect } from '../../packages/cluster-api/src/server/tls/connect.ts';
+import { type DialOutcome, dial } from '../../packages/cluster-api/src/peers/dial.ts';
+import { dialHeaders } from '../../packages/cluster-api/src/peers/handshake/handshake.ts';
+import { SUPPORTED_PROTOCOLS } from '../../packages/cluster-api/src/peers/wire/protocol.ts';
+import type { WaysToConnect } from '../../packages/cluster-api/src/tls/connect.ts';
 
 /** Opens a link to node 1 as a new node 9 would. */
 export function dialAsStranger(options: {

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { KeyPair, learnerIdOf } from '../../packages/cluster-api/src/server/invitations/key-pair.ts';
+import { KeyPair, learnerIdOf } from '../../packages/cluster-api/src/invitations/key-pair.ts';
 import { send } from './http.ts';
 import { releasePorts, reservePorts, reserveRecordedPort } from './ports.ts';
 import { type Exit, METAD, ScriptProcess } from './script-process.ts';

@@ -1,4 +1,4 @@
-import { SETTING_TABLE } from '../../packages/cluster-api/src/server/config/settings.ts';
+import { SETTING_TABLE } from '../../packages/cluster-api/src/config/settings.ts';
 
 const INTRODUCTION = `# Configuration
 

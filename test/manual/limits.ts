@@ -1,5 +1,5 @@
 import { maxHeaderSize } from 'node:http';
-import { SETTING_TABLE } from '../../packages/cluster-api/src/server/config/settings.ts';
+import { SETTING_TABLE } from '../../packages/cluster-api/src/config/settings.ts';
 import { FEW_VALUES, shapeLimits } from '../../packages/metad-api/src/core/routing/json-shape.ts';
 import { constant } from './constants.ts';
 import { type Row, table } from './markdown.ts';
@@ -42,7 +42,7 @@ const TOKENS = 'metad-api/features/identity/requests/identity-tokens';
 const ENROLLER = 'metad-api/features/enrollment/requests/enroller';
 const GATEWAYS = 'metad-api/features/gateways/status';
 const READER = 'metad-api/core/view/leaf-reader';
-const CONNECTIONS = 'cluster-api/server/config/connection-limits';
+const CONNECTIONS = 'cluster-api/config/connection-limits';
 const SHAPE = shapeLimits({});
 
 const DATA: readonly Row[] = [
@@ -138,7 +138,7 @@ const HOSTS: readonly Row[] = [
   ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
   [
     'network listeners per node',
-    count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'),
+    count('cluster-api/user-input/values', 'MAX_NETWORK_LISTENERS'),
     'the node does not start',
   ],
 ];
@@ -221,7 +221,7 @@ const LOAD: readonly Row[] = [
   ],
   [
     'values of large writes that the leader has not applied',
-    count('cluster-api/server/node/calls/leader-calls', 'BACKLOG.capacity'),
+    count('cluster-api/node/calls/leader-calls', 'BACKLOG.capacity'),
     '[they wait, then 503](#too-many-writes)',
   ],
   [
@@ -236,10 +236,10 @@ const LOAD: readonly Row[] = [
   ],
   [
     'streams of `/read-all`',
-    `${count('cluster-api/server/api/routes/read-all', 'MAX_OPEN')} at once, each for ${time('cluster-api/server/api/routes/read-all', 'DEADLINE_MS')}, plus ${time('cluster-api/server/api/routes/read-all', 'MS_PER_PAGE')} for each page of ${count('cluster-api/server/api/routes/read-all', 'MAX_PAGE_ROWS')} values`,
+    `${count('cluster-api/api/routes/read-all', 'MAX_OPEN')} at once, each for ${time('cluster-api/api/routes/read-all', 'DEADLINE_MS')}, plus ${time('cluster-api/api/routes/read-all', 'MS_PER_PAGE')} for each page of ${count('cluster-api/api/routes/read-all', 'MAX_PAGE_ROWS')} values`,
     '503; a late stream is closed',
   ],
-  ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
+  ['previews in flight', count('cluster-api/node/calls/previews', 'MAX_OPEN'), '503'],
   [
     'scans of all hosts, as for readers and rollouts',
     `${count('metad-api/features/delivery/scan/scans', 'MAX_AT_ONCE')} at once, and ${count('metad-api/features/delivery/scan/scans', 'MAX_QUEUED')} that wait; ${time('metad-api/features/delivery/scan/scans', 'MAX_DURATION_MS')} including the wait`,
@@ -252,12 +252,12 @@ const LOAD: readonly Row[] = [
   ],
   [
     'identity tokens that wait to be signed',
-    count('cluster-api/server/node/signing/crypto-queue', 'MAX_WAITING'),
+    count('cluster-api/node/signing/crypto-queue', 'MAX_WAITING'),
     '503',
   ],
   [
     'log entries buffered while a node awaits repair',
-    size('cluster-api/server/node/integrity/repair', 'MAX_WAITING_BYTES'),
+    size('cluster-api/node/integrity/repair', 'MAX_WAITING_BYTES'),
     '[the node is quarantined](incidents.md#a-quarantined-node)',
   ],
 ];
@@ -354,10 +354,10 @@ const ACCESS: readonly Row[] = [
     size(`${GATEWAYS}/gateway-contacts`, 'MAX_TOTAL_SIZE'),
     'NICs are omitted from the status',
   ],
-  ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
+  ['invitations', count('cluster-api/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',
-    count('cluster-api/server/node/learners/invitations', 'MAX_INVITED_LEARNERS'),
+    count('cluster-api/node/learners/invitations', 'MAX_INVITED_LEARNERS'),
     'the join is refused',
   ],
   [

@@ -111,11 +111,11 @@ export const SOURCE_RULES: readonly Rule[] = [
     breaches: (files) => sourcesThat(files, (file) => hits([file], MATCHING).length > 0),
     exceptions: [
       // They tidy a message for display, and decide nothing by it.
-      'packages/cluster-api/src/server/api/routes/openraft-json.ts',
-      'packages/cluster-api/src/server/config/flags.ts',
-      'packages/cluster-api/src/server/process/recent-log.ts',
-      'packages/cluster-api/src/server/tls/connect.ts',
-      'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
+      'packages/cluster-api/src/api/routes/openraft-json.ts',
+      'packages/cluster-api/src/config/flags.ts',
+      'packages/cluster-api/src/process/recent-log.ts',
+      'packages/cluster-api/src/tls/connect.ts',
+      'packages/cluster-api/src/backup-streams/temporary-copy.ts',
       'integrations/console/src/state/wording.ts',
       'integrations/metadctl/src/desired-state/read-table.ts',
       'integrations/metadctl/src/framework/context-file.ts',
@@ -152,7 +152,7 @@ export const SOURCE_RULES: readonly Rule[] = [
   {
     name: 'the sources exit only through exitNow, because process.exit can hang',
     breaches: (files) => hits(sourcesIn(files), [/\bprocess\.exit\b/g]),
-    exceptions: ['packages/cluster-api/src/common/process/exit.ts: process.exit'],
+    exceptions: ['packages/cluster-api/src/process/exit.ts: process.exit'],
     refuses: eachAt(SOURCE, 'process.exit(1);'),
   },
 ];

@@ -20,7 +20,7 @@ const MIN_HOSTS = 10;
 const READ_FACTOR = 4;
 
 const METADCTL = METAD.replace(/metad\.js$/, 'metadctl.js');
-const MAIN = fileURLToPath(new URL('../../../packages/cluster-api/src/server/main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../../packages/cluster-api/src/main.ts', import.meta.url));
 const SWITCH = fileURLToPath(new URL('../programs/switch-request-log.ts', import.meta.url));
 
 const median = (values: readonly number[]): number =>

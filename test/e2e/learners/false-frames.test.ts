@@ -1,7 +1,7 @@
 import { logIndex, type Message, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { PeerFrame } from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
-import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
+import type { PeerFrame } from '../../../packages/cluster-api/src/peers/wire/frame.ts';
+import { sharedKeyOf } from '../../../packages/cluster-api/src/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';

@@ -9,10 +9,10 @@ import {
   nodeId,
   term,
 } from '@metad/raft-core';
-import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
-import type { Call } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
-import type { PeerFrame } from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
-import type { SnapshotFrame } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
+import { KeyPair, newSecret } from '../../../packages/cluster-api/src/invitations/key-pair.ts';
+import type { Call } from '../../../packages/cluster-api/src/peers/wire/call.ts';
+import type { PeerFrame } from '../../../packages/cluster-api/src/peers/wire/frame.ts';
+import type { SnapshotFrame } from '../../../packages/cluster-api/src/peers/wire/snapshot-frame.ts';
 
 // All that a peer can send, with the contents that would do most harm. A new kind does not compile until it is listed here.
 

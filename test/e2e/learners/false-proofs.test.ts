@@ -1,13 +1,13 @@
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { z } from 'zod';
-import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
+import { KeyPair, newSecret } from '../../../packages/cluster-api/src/invitations/key-pair.ts';
 import {
   CLUSTER_LINE,
   DECISION_LINE,
   type LEARNER_LINE,
   LearnerHandshake,
   VOTER_LINE,
-} from '../../../packages/cluster-api/src/server/peers/invited/learner-handshake.ts';
+} from '../../../packages/cluster-api/src/peers/invited/learner-handshake.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';

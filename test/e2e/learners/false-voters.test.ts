@@ -3,21 +3,21 @@ import http from 'node:http';
 import { nodeId } from '@metad/raft-core';
 import { expect, onTestFinished, test } from 'vitest';
 import type { z } from 'zod';
-import { formatInvitation } from '../../../packages/cluster-api/src/server/invitations/invitation-text.ts';
-import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
+import { formatInvitation } from '../../../packages/cluster-api/src/invitations/invitation-text.ts';
+import { KeyPair, newSecret } from '../../../packages/cluster-api/src/invitations/key-pair.ts';
 import {
   type SignedVoterList,
   signVoterList,
   type VoterList,
-} from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
-import { acceptEncrypted } from '../../../packages/cluster-api/src/server/peers/invited/encrypted-upgrade.ts';
+} from '../../../packages/cluster-api/src/invitations/voter-list.ts';
+import { acceptEncrypted } from '../../../packages/cluster-api/src/peers/invited/encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,
   DECISION_LINE,
   LEARNER_LINE,
   LearnerHandshake,
   VOTER_LINE,
-} from '../../../packages/cluster-api/src/server/peers/invited/learner-handshake.ts';
+} from '../../../packages/cluster-api/src/peers/invited/learner-handshake.ts';
 import { releasePorts, reservePorts } from '../../harness/ports.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';
 

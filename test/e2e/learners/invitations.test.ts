@@ -5,8 +5,8 @@ import { beforeAll, expect, test } from 'vitest';
 import {
   formatInvitation,
   parseInvitation,
-} from '../../../packages/cluster-api/src/server/invitations/invitation-text.ts';
-import { newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
+} from '../../../packages/cluster-api/src/invitations/invitation-text.ts';
+import { newSecret } from '../../../packages/cluster-api/src/invitations/key-pair.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';

@@ -6,29 +6,25 @@ import type { NodeId } from '@metad/raft-core';
 import {
   type Invitation,
   parseInvitation,
-} from '../../../packages/cluster-api/src/server/invitations/invitation-text.ts';
-import {
-  KeyPair,
-  learnerIdOf,
-  newSecret,
-} from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
-import type { VoterList } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
+} from '../../../packages/cluster-api/src/invitations/invitation-text.ts';
+import { KeyPair, learnerIdOf, newSecret } from '../../../packages/cluster-api/src/invitations/key-pair.ts';
+import type { VoterList } from '../../../packages/cluster-api/src/invitations/voter-list.ts';
 import {
   dialEncrypted,
   type EncryptedConnection,
-} from '../../../packages/cluster-api/src/server/peers/invited/encrypted-upgrade.ts';
-import type { VoterDecision } from '../../../packages/cluster-api/src/server/peers/invited/learner-handshake.ts';
+} from '../../../packages/cluster-api/src/peers/invited/encrypted-upgrade.ts';
+import type { VoterDecision } from '../../../packages/cluster-api/src/peers/invited/learner-handshake.ts';
 import {
   type TrustedVoters,
   verifyVoter,
-} from '../../../packages/cluster-api/src/server/peers/invited/verify-voter.ts';
-import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+} from '../../../packages/cluster-api/src/peers/invited/verify-voter.ts';
+import type { Call, CallOutcome } from '../../../packages/cluster-api/src/peers/wire/call.ts';
 import {
   decodeFrame,
   encodeFrame,
   FrameParser,
   type PeerFrame,
-} from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
+} from '../../../packages/cluster-api/src/peers/wire/frame.ts';
 
 export const LEVELS = { known: MAX_FEATURE_LEVEL, allowed: MAX_FEATURE_LEVEL };
 const PING_INTERVAL_MS = 1_000;

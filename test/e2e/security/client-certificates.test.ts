@@ -11,8 +11,8 @@ import {
   issueNode,
 } from '../../../integrations/metadctl/src/certificates/issue.ts';
 import type { Credentials } from '../../../integrations/metadctl/src/certificates/sign.ts';
-import { connect } from '../../../packages/cluster-api/src/server/tls/connect.ts';
-import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
+import { connect } from '../../../packages/cluster-api/src/tls/connect.ts';
+import { sharedKeyOf } from '../../../packages/cluster-api/src/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 

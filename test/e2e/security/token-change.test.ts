@@ -3,7 +3,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
-import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
+import { sharedKeyOf } from '../../../packages/cluster-api/src/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';

@@ -4,7 +4,7 @@ import { Duplex, PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
+import { sharedKeyOf } from '../../../packages/cluster-api/src/tls/shared-key.ts';
 import { authority, leaf } from '../../../packages/cluster-api/test/support/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';

@@ -7,7 +7,7 @@ import { send } from '../../harness/http.ts';
 import { SecretFiles } from '../../harness/secret-files.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
-// The causes are in packages/cluster-api/test/server/config/tls-faults.test.ts.
+// The causes are in packages/cluster-api/test/config/tls-faults.test.ts.
 
 const cluster = useCluster();
 const files = new SecretFiles(cluster);

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '@metad/cluster-api';
 import { beforeAll, expect, test } from 'vitest';
-import { planReload } from '../../../packages/cluster-api/src/server/config/reload-plan.ts';
+import { planReload } from '../../../packages/cluster-api/src/config/reload-plan.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';

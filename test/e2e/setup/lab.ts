@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
+import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/process/program.ts';
 import type { Ran } from '../../harness/metadctl.ts';
 import { buildPreviousRelease, PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
 import { testEnvironment } from '../../harness/script-process.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
+import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/process/program.ts';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';

@@ -161,7 +161,7 @@ test('a node that is downgraded while the level rises stops at that entry', LONG
   await agreedState(cluster);
 });
 
-// packages/cluster-api/test/server/node/calls/feature-levels.test.ts covers this with nodes in one process.
+// packages/cluster-api/test/node/calls/feature-levels.test.ts covers this with nodes in one process.
 test('max_feature_level on one node keeps the level of the whole cluster', LONG_ONLY, async () => {
   const pair = [11, 12];
   for (const id of pair) {

@@ -1,4 +1,4 @@
-import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import type { Call, CallOutcome } from '../../../packages/cluster-api/src/peers/wire/call.ts';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
 import type { Operation } from '../../../packages/raft-core/simulation/operation.ts';
 import type { Cluster } from './cluster.ts';

@@ -1,14 +1,11 @@
 import type { Message } from '@metad/raft-core';
-import { MAX_FRAME_BYTES } from '../../../packages/cluster-api/src/server/config/wire-limits.ts';
-import { BulkQueue } from '../../../packages/cluster-api/src/server/peers/bulk-queue.ts';
-import type { PeerIdentity } from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
-import { batchesOf, isBulk } from '../../../packages/cluster-api/src/server/peers/pacing.ts';
-import type {
-  SnapshotChannel,
-  SpeedHandlers,
-} from '../../../packages/cluster-api/src/server/peers/transport.ts';
-import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
-import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
+import { MAX_FRAME_BYTES } from '../../../packages/cluster-api/src/config/wire-limits.ts';
+import { BulkQueue } from '../../../packages/cluster-api/src/peers/bulk-queue.ts';
+import type { PeerIdentity } from '../../../packages/cluster-api/src/peers/handshake/peer-identity.ts';
+import { batchesOf, isBulk } from '../../../packages/cluster-api/src/peers/pacing.ts';
+import type { SnapshotChannel, SpeedHandlers } from '../../../packages/cluster-api/src/peers/transport.ts';
+import type { Call, CallOutcome } from '../../../packages/cluster-api/src/peers/wire/call.ts';
+import type { ComparisonFrame } from '../../../packages/cluster-api/src/peers/wire/comparison-frame.ts';
 import {
   type DigestMark,
   decodeFrame,
@@ -16,8 +13,8 @@ import {
   FRAME_HEADER_BYTES,
   FrameParser,
   type PeerFrame,
-} from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
-import type { SnapshotFrame } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
+} from '../../../packages/cluster-api/src/peers/wire/frame.ts';
+import type { SnapshotFrame } from '../../../packages/cluster-api/src/peers/wire/snapshot-frame.ts';
 import { describeMessage } from '../../../packages/raft-core/simulation/describe-message.ts';
 import type { Link } from '../../../packages/raft-core/simulation/network.ts';
 import type { VirtualProcess } from './virtual-process.ts';

@@ -1,6 +1,6 @@
 import { StoreError } from '@metad/kv-store';
 import type { Entry, LogId, LogIndex } from '@metad/raft-core';
-import type { NodeStore } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
+import type { NodeStore } from '../../../packages/cluster-api/src/node/consensus/node-options.ts';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { DiskOfProcess } from './disk.ts';

@@ -1,5 +1,5 @@
 import { isVoter, voters } from '@metad/raft-core';
-import type { Call } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import type { Call } from '../../../packages/cluster-api/src/peers/wire/call.ts';
 import type { Clients } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 import type { NodeEvent } from './events.ts';

@@ -1,9 +1,9 @@
 import { DEFAULT_RAFT_LIMITS, type RaftConfig } from '@metad/raft-core';
-import type { SnapshotSettings } from '../../../packages/cluster-api/src/server/config/node-config.ts';
+import type { SnapshotSettings } from '../../../packages/cluster-api/src/config/node-config.ts';
 import {
   DEFAULT_SNAPSHOT_LIMITS,
   type SnapshotLimits,
-} from '../../../packages/cluster-api/src/server/node/snapshots/limits.ts';
+} from '../../../packages/cluster-api/src/node/snapshots/limits.ts';
 import { type NetworkQuality, PERFECT } from '../../../packages/raft-core/simulation/network.ts';
 import type { Random } from '../../../packages/raft-core/simulation/random.ts';
 import type { Flaw } from './state.ts';

@@ -1,5 +1,5 @@
 import { isVoter, type NodeId } from '@metad/raft-core';
-import type { Round } from '../../../packages/cluster-api/src/server/node/integrity/round.ts';
+import type { Round } from '../../../packages/cluster-api/src/node/integrity/round.ts';
 import { Violation } from '../../../packages/raft-core/simulation/invariant.ts';
 import { isMinority } from '../../../packages/raft-core/simulation/minority.ts';
 import type { Cluster } from './cluster.ts';

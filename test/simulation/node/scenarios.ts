@@ -1,7 +1,7 @@
 import { type ContentCommand, encodeCommand, StoreError, writeOf } from '@metad/kv-store';
 import { decodeCommand, type LeaseId, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { DEFAULT_RAFT_LIMITS } from '@metad/raft-core';
-import type { Call } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import type { Call } from '../../../packages/cluster-api/src/peers/wire/call.ts';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import { Violation } from '../../../packages/raft-core/simulation/invariant.ts';
 import { linksLostBy } from '../../../packages/raft-core/simulation/minority.ts';

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { describe, expect, test, vi } from 'vitest';
-import { SYSTEM_RUNTIME } from '../../../packages/cluster-api/src/server/process/runtime.ts';
+import { SYSTEM_RUNTIME } from '../../../packages/cluster-api/src/process/runtime.ts';
 import { Counter } from '../../../packages/raft-core/simulation/coverage.ts';
 import { isLong, seeds } from '../../runner/effort.ts';
 import { describeFailure } from '../play-seed.ts';

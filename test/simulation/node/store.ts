@@ -11,7 +11,7 @@ import {
   type NodeId,
   voters,
 } from '@metad/raft-core';
-import type { NodeStore } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
+import type { NodeStore } from '../../../packages/cluster-api/src/node/consensus/node-options.ts';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
 import type { DiskOfProcess, RepairRecord } from './disk.ts';
 import { VirtualLog } from './log.ts';

@@ -1,18 +1,18 @@
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
-import { isExpectedInstance } from '../../../packages/cluster-api/src/server/peers/handshake/handshake.ts';
+import { isExpectedInstance } from '../../../packages/cluster-api/src/peers/handshake/handshake.ts';
 import type {
   PeerIdentity,
   RefusedPeer,
-} from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
+} from '../../../packages/cluster-api/src/peers/handshake/peer-identity.ts';
 import type {
   IdentifyOutcome,
   PeerHandlers,
   PeerTransport,
   SpeedHandlers,
-} from '../../../packages/cluster-api/src/server/peers/transport.ts';
-import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
-import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
-import type { DigestMark } from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
+} from '../../../packages/cluster-api/src/peers/transport.ts';
+import type { Call, CallOutcome } from '../../../packages/cluster-api/src/peers/wire/call.ts';
+import type { ComparisonFrame } from '../../../packages/cluster-api/src/peers/wire/comparison-frame.ts';
+import type { DigestMark } from '../../../packages/cluster-api/src/peers/wire/frame.ts';
 import { Connection, type ConnectionHandlers } from './connection.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 

@@ -1,4 +1,4 @@
-import type { Runtime, Timer } from '../../../packages/cluster-api/src/server/process/runtime.ts';
+import type { Runtime, Timer } from '../../../packages/cluster-api/src/process/runtime.ts';
 import type { NodeEvent } from './events.ts';
 import { Uplink } from './uplink.ts';
 import type { World } from './world.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { clientUri, nodeUri } from '../../../../packages/cluster-api/src/common/certificates/names.ts';
+import { clientUri, nodeUri } from '../../../../packages/cluster-api/src/certificates/names.ts';
 import * as company from '../../../../packages/cluster-api/test/support/own-authority.ts';
 import { buildProgram } from '../../src/program.ts';
 

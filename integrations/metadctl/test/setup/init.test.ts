@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { parseConfigFile } from '../../../../packages/cluster-api/src/server/config/file.ts';
+import { parseConfigFile } from '../../../../packages/cluster-api/src/config/file.ts';
 import { runCommandLine } from '../../src/command-line.ts';
 import { KeyDirectory } from '../../src/setup/key-directory.ts';
 import { readNodeFile, readWholeNodeFile } from '../../src/setup/node-file.ts';

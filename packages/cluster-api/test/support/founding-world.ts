@@ -1,7 +1,7 @@
 import type { FoundingProposal } from '@metad/kv-store/internal';
 import { majority, type NodeId, nodeId } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
-import type { Founding, MemberProbe } from '../../src/server/node/founding/founding.ts';
+import type { Founding, MemberProbe } from '../../src/node/founding/founding.ts';
 
 /** What is on disk. */
 interface Disk {

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { Store } from '@metad/kv-store';
 import { DEFAULT_RAFT_LIMITS, type Membership, type Message, type NodeId, nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
-import type { SnapshotSettings } from '../../src/server/config/node-config.ts';
-import { Node } from '../../src/server/node/consensus/node.ts';
-import { ConsensusMetrics } from '../../src/server/node/metrics/consensus-metrics.ts';
-import type { SnapshotLimits } from '../../src/server/node/snapshots/limits.ts';
-import { Snapshots, type SnapshotsOptions } from '../../src/server/node/snapshots/snapshots.ts';
-import type { SnapshotFrame } from '../../src/server/peers/wire/snapshot-frame.ts';
-import { SYSTEM_RUNTIME } from '../../src/server/process/runtime.ts';
+import type { SnapshotSettings } from '../../src/config/node-config.ts';
+import { Node } from '../../src/node/consensus/node.ts';
+import { ConsensusMetrics } from '../../src/node/metrics/consensus-metrics.ts';
+import type { SnapshotLimits } from '../../src/node/snapshots/limits.ts';
+import { Snapshots, type SnapshotsOptions } from '../../src/node/snapshots/snapshots.ts';
+import type { SnapshotFrame } from '../../src/peers/wire/snapshot-frame.ts';
+import { SYSTEM_RUNTIME } from '../../src/process/runtime.ts';
 import { SnapshotNetwork } from './snapshot-network.ts';
 
 function diskWith(spareBytes: () => number): SnapshotsOptions['disk'] {

@@ -13,10 +13,10 @@ import {
   term,
 } from '@metad/raft-core';
 import * as fc from 'fast-check';
-import type { Call, CallError, CallOutcome } from '../../src/server/peers/wire/call.ts';
-import type { ComparisonFrame } from '../../src/server/peers/wire/comparison-frame.ts';
-import type { DigestMark } from '../../src/server/peers/wire/frame.ts';
-import type { SnapshotFrame } from '../../src/server/peers/wire/snapshot-frame.ts';
+import type { Call, CallError, CallOutcome } from '../../src/peers/wire/call.ts';
+import type { ComparisonFrame } from '../../src/peers/wire/comparison-frame.ts';
+import type { DigestMark } from '../../src/peers/wire/frame.ts';
+import type { SnapshotFrame } from '../../src/peers/wire/snapshot-frame.ts';
 
 /** Small numbers, and the limits of each msgpack integer size. */
 const integer = fc.oneof(

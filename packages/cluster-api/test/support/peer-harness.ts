@@ -14,22 +14,18 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import { expect, onTestFinished, vi } from 'vitest';
-import { type DialOutcome, dial } from '../../src/server/peers/dial.ts';
-import type { PeerEvent } from '../../src/server/peers/events.ts';
-import { ClusterToken } from '../../src/server/peers/handshake/cluster-token.ts';
-import { dialHeaders } from '../../src/server/peers/handshake/handshake.ts';
-import type {
-  Admission,
-  PeerIdentity,
-  SupportedLevels,
-} from '../../src/server/peers/handshake/peer-identity.ts';
-import type { PeerLimits } from '../../src/server/peers/limits.ts';
-import { createTcpTransport, type TcpTransport } from '../../src/server/peers/tcp-transport.ts';
-import type { ClockReading, SnapshotChannel } from '../../src/server/peers/transport.ts';
-import type { Call, CallOutcome } from '../../src/server/peers/wire/call.ts';
-import type { DigestMark } from '../../src/server/peers/wire/frame.ts';
-import { type ProtocolRange, SUPPORTED_PROTOCOLS } from '../../src/server/peers/wire/protocol.ts';
-import type { SnapshotFrame } from '../../src/server/peers/wire/snapshot-frame.ts';
+import { type DialOutcome, dial } from '../../src/peers/dial.ts';
+import type { PeerEvent } from '../../src/peers/events.ts';
+import { ClusterToken } from '../../src/peers/handshake/cluster-token.ts';
+import { dialHeaders } from '../../src/peers/handshake/handshake.ts';
+import type { Admission, PeerIdentity, SupportedLevels } from '../../src/peers/handshake/peer-identity.ts';
+import type { PeerLimits } from '../../src/peers/limits.ts';
+import { createTcpTransport, type TcpTransport } from '../../src/peers/tcp-transport.ts';
+import type { ClockReading, SnapshotChannel } from '../../src/peers/transport.ts';
+import type { Call, CallOutcome } from '../../src/peers/wire/call.ts';
+import type { DigestMark } from '../../src/peers/wire/frame.ts';
+import { type ProtocolRange, SUPPORTED_PROTOCOLS } from '../../src/peers/wire/protocol.ts';
+import type { SnapshotFrame } from '../../src/peers/wire/snapshot-frame.ts';
 
 /** Short times, so that tests for a redial are fast. */
 const LIMITS: Partial<PeerLimits> = {

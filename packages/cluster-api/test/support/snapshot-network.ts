@@ -1,6 +1,6 @@
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
-import type { SnapshotChannel } from '../../src/server/peers/transport.ts';
-import type { SnapshotFrame } from '../../src/server/peers/wire/snapshot-frame.ts';
+import type { SnapshotChannel } from '../../src/peers/transport.ts';
+import type { SnapshotFrame } from '../../src/peers/wire/snapshot-frame.ts';
 
 export interface Way {
   readonly from: NodeId;

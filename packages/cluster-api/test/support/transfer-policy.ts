@@ -1,8 +1,8 @@
 import { pino } from 'pino';
-import type { Node } from '../../src/server/node/consensus/node.ts';
-import { TransferPolicy } from '../../src/server/node/leadership/transfer-policy.ts';
-import { VoterConditions } from '../../src/server/node/leadership/voter-conditions.ts';
-import { SYSTEM_RUNTIME } from '../../src/server/process/runtime.ts';
+import type { Node } from '../../src/node/consensus/node.ts';
+import { TransferPolicy } from '../../src/node/leadership/transfer-policy.ts';
+import { VoterConditions } from '../../src/node/leadership/voter-conditions.ts';
+import { SYSTEM_RUNTIME } from '../../src/process/runtime.ts';
 
 /** The transfer policy of a node that has a healthy disk, and a link with every member. */
 export function policyOf(node: Node, logger = pino({ enabled: false })) {

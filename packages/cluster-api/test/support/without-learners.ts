@@ -1,6 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
-import type { MemberCallsOptions } from '../../src/server/node/calls/member-calls.ts';
-import type { Node } from '../../src/server/node/consensus/node.ts';
+import type { MemberCallsOptions } from '../../src/node/calls/member-calls.ts';
+import type { Node } from '../../src/node/consensus/node.ts';
 
 /** The parts of `LeaderCalls` for invited learners, in a cluster that has none. */
 export function withoutLearners(node: Node): Pick<MemberCallsOptions, 'admissions' | 'voterListKeeper'> {

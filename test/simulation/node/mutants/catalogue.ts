@@ -17,7 +17,7 @@ export const NODE_MUTANTS: readonly NodeMutant[] = [
   ...SLOWNESS_MUTANTS,
 ];
 
-export const NODE = new URL('../../../../packages/cluster-api/src/server/node/', import.meta.url).href;
+export const NODE = new URL('../../../../packages/cluster-api/src/node/', import.meta.url).href;
 const SIMULATION = new URL('..', import.meta.url).href;
 
 export async function loadNodeMutant(mutant: NodeMutant): Promise<typeof import('../simulation.ts')> {

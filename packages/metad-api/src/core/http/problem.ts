@@ -3,7 +3,7 @@ import type { ProblemDetails, Remedy } from '../../client/problem-details.ts';
 
 /**
  * All reasons to refuse a request, on all ports, and their HTTP statuses. Malformed requests are the exception: they
- * reach no app, and cluster-api's `server/api/ports/refusals.ts` has their statuses.
+ * reach no app, and cluster-api's `api/ports/refusals.ts` has their statuses.
  */
 export const STATUS_OF = {
   badRequest: 400,

@@ -1,0 +1,106 @@
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { duplexPair } from 'node:stream';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
+import { INVITED_LINK_PROOF } from '../../src/peers/invited/learner-handshake.ts';
+import { DEFAULT_PEER_LIMITS } from '../../src/peers/limits.ts';
+import { type LinkHandlers, PeerLink } from '../../src/peers/link.ts';
+import { unresponsive } from '../../src/peers/wire/peer-query-call.ts';
+import { DONE, TestPeer, until } from '../support/peer-harness.ts';
+
+const LONG_MS = 3_600_000;
+const QUERY_OUTCOME = unresponsive('it is not serving');
+const ignore = (): void => undefined;
+
+/** Both ends of one link. Each answers a question when `gate` resolves. */
+function linkedEnds(gate: () => Promise<void>, sockets = duplexPair()) {
+  const handlers: LinkHandlers = {
+    receive: () => null,
+    call: async () => DONE,
+    status: () => gate().then(() => 'well'),
+    answerPeerQuery: () => gate().then(() => QUERY_OUTCOME),
+    snapshot: ignore,
+    digests: ignore,
+    clock: ignore,
+    disk: ignore,
+  };
+  const levels = { known: MAX_FEATURE_LEVEL, allowed: MAX_FEATURE_LEVEL };
+  const open = (at: 0 | 1) => {
+    const link = new PeerLink({
+      socket: sockets[at],
+      direction: at === 0 ? 'dialled' : 'accepted',
+      self: nodeId(1 + at),
+      peer: { node: nodeId(2 - at), instance: '', run: '', cluster: '', membership: ZERO_LOG_ID, levels },
+      proof: INVITED_LINK_PROOF,
+      limits: DEFAULT_PEER_LIMITS,
+      handlers,
+      onEvent: ignore,
+      onClosed: ignore,
+    });
+    link.start(Buffer.alloc(0));
+    onTestFinished(() => link.destroy('the test has ended'));
+    return link;
+  };
+  return { dialled: open(0), accepted: open(1), socket: sockets[0] };
+}
+
+test.for([
+  ['dialled', 'peer query'],
+  ['accepted', 'peer query'],
+  ['dialled', 'status'],
+  ['accepted', 'status'],
+] as const)('a retired link stays open while its %s end waits for a %s', async ([end, kind]) => {
+  const [asked, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const ends = linkedEnds(() => {
+    asked.resolve();
+    return gate.promise;
+  });
+  const answer = kind === 'peer query' ? ends[end].queryPeer('{}', LONG_MS) : ends[end].askStatus(LONG_MS);
+  await asked.promise;
+  ends.dialled.retire();
+  expect(ends.socket.writable).toBe(true);
+  gate.resolve();
+  expect(await answer).toEqual(kind === 'peer query' ? QUERY_OUTCOME : 'well');
+  ends.accepted.tick();
+  await until(() => expect(ends.socket.writable).toBe(false));
+});
+
+test.for([null, 'a'.repeat(32)])(
+  'a failed dial gives the reason of each address, case %#',
+  LINUX_ONLY,
+  async (token) => {
+    const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+    const [peer, gone] = [await TestPeer.start({ node: 1, token }), await TestPeer.start({ node: 2 })];
+    const { port } = gone;
+    await gone.stop();
+    const lookup = (_host: string, _options: object, found: (error: null, all: object) => void): void =>
+      queueMicrotask(() => found(null, addresses));
+    const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+    onTestFinished(() => spy.mockRestore());
+    expect(await peer.transport.identify(`twice.test:${port}`, LONG_MS)).toEqual({
+      type: 'failed',
+      reason: expect.stringContaining(
+        `ECONNREFUSED 127.0.0.1:${port}, connect ECONNREFUSED 127.0.0.2:${port}`,
+      ),
+    });
+  },
+);
+
+test('a link is closed as soon as this machine no longer has its source address', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [[accepted]] = await Promise.all([once(server, 'connection'), once(socket, 'connect')]);
+  const { dialled } = linkedEnds(() => Promise.resolve(), [socket, accepted]);
+  dialled.tick();
+  expect(await dialled.askStatus(LONG_MS)).toBe('well');
+
+  Object.defineProperty(socket, 'localAddress', { value: '203.0.113.77' });
+  dialled.tick();
+  await until(() => expect(socket.destroyed).toBe(true));
+});
