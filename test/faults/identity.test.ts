@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { KEY_FOLDER } from '../../packages/cluster-api/src/node/signing/own-keys.ts';
+import { KEY_FOLDER } from '../../packages/cluster-api/src/vm/signing/own-keys.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { askToken, decoded, keySetOf, verified } from '../harness/identity-verifier.ts';
 import { waitUntil } from '../harness/wait-until.ts';

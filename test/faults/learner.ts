@@ -1,4 +1,4 @@
-import { openLearnerKey } from '../../packages/cluster-api/src/node/membership/learner-files.ts';
+import { openLearnerKey } from '../../packages/cluster-api/src/invited-learners/learner-files.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import type { PeerNetwork } from './causes/peer-network.ts';

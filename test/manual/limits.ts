@@ -252,7 +252,7 @@ const LOAD: readonly Row[] = [
   ],
   [
     'identity tokens that wait to be signed',
-    count('cluster-api/node/signing/crypto-queue', 'MAX_WAITING'),
+    count('cluster-api/vm/signing/crypto-queue', 'MAX_WAITING'),
     '503',
   ],
   [
@@ -357,7 +357,7 @@ const ACCESS: readonly Row[] = [
   ['invitations', count('cluster-api/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',
-    count('cluster-api/node/learners/invitations', 'MAX_INVITED_LEARNERS'),
+    count('cluster-api/invited-learners/invitations', 'MAX_INVITED_LEARNERS'),
     'the join is refused',
   ],
   [

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MetadClient } from '@metad/metad-api/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { KEY_FOLDER } from '../../../packages/cluster-api/src/node/signing/own-keys.ts';
+import { KEY_FOLDER } from '../../../packages/cluster-api/src/vm/signing/own-keys.ts';
 import { formBehind, PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { KEY_FOLDER } from '../../../packages/cluster-api/src/node/signing/own-keys.ts';
+import { KEY_FOLDER } from '../../../packages/cluster-api/src/vm/signing/own-keys.ts';
 import { decoded, type JwkSet, verified } from '../../harness/identity-verifier.ts';
 import { LocalIssuer } from './local-issuer.ts';
 

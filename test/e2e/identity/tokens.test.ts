@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CryptoQueue, MAX_WAITING } from '../../../packages/cluster-api/src/node/signing/crypto-queue.ts';
+import { CryptoQueue, MAX_WAITING } from '../../../packages/cluster-api/src/vm/signing/crypto-queue.ts';
 import { spacedBarriers } from '../../../packages/metad-api/src/core/read/spaced-barriers.ts';
 import {
   ADDRESS,

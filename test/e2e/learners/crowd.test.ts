@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { MAX_INVITED_LEARNERS } from '../../../packages/cluster-api/src/node/learners/invitations.ts';
+import { MAX_INVITED_LEARNERS } from '../../../packages/cluster-api/src/invited-learners/invitations.ts';
 import { startLearner } from '../../faults/learner.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';

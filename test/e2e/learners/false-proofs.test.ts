@@ -7,7 +7,7 @@ import {
   type LEARNER_LINE,
   LearnerHandshake,
   VOTER_LINE,
-} from '../../../packages/cluster-api/src/peers/invited/learner-handshake.ts';
+} from '../../../packages/cluster-api/src/invited-learners/links/learner-handshake.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';

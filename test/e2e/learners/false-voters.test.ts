@@ -10,14 +10,14 @@ import {
   signVoterList,
   type VoterList,
 } from '../../../packages/cluster-api/src/invitations/voter-list.ts';
-import { acceptEncrypted } from '../../../packages/cluster-api/src/peers/invited/encrypted-upgrade.ts';
+import { acceptEncrypted } from '../../../packages/cluster-api/src/invited-learners/links/encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,
   DECISION_LINE,
   LEARNER_LINE,
   LearnerHandshake,
   VOTER_LINE,
-} from '../../../packages/cluster-api/src/peers/invited/learner-handshake.ts';
+} from '../../../packages/cluster-api/src/invited-learners/links/learner-handshake.ts';
 import { releasePorts, reservePorts } from '../../harness/ports.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';
 

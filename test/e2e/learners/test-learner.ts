@@ -12,12 +12,12 @@ import type { VoterList } from '../../../packages/cluster-api/src/invitations/vo
 import {
   dialEncrypted,
   type EncryptedConnection,
-} from '../../../packages/cluster-api/src/peers/invited/encrypted-upgrade.ts';
-import type { VoterDecision } from '../../../packages/cluster-api/src/peers/invited/learner-handshake.ts';
+} from '../../../packages/cluster-api/src/invited-learners/links/encrypted-upgrade.ts';
+import type { VoterDecision } from '../../../packages/cluster-api/src/invited-learners/links/learner-handshake.ts';
 import {
   type TrustedVoters,
   verifyVoter,
-} from '../../../packages/cluster-api/src/peers/invited/verify-voter.ts';
+} from '../../../packages/cluster-api/src/invited-learners/links/verify-voter.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/peers/wire/call.ts';
 import {
   decodeFrame,

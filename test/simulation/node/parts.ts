@@ -1,6 +1,7 @@
 import type { NodeIdentity } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { Message } from '@metad/raft-core';
+import { Admissions } from '../../../packages/cluster-api/src/invited-learners/admissions.ts';
 import { CallRouter } from '../../../packages/cluster-api/src/node/calls/call-router.ts';
 import { FeatureLevels } from '../../../packages/cluster-api/src/node/calls/feature-levels.ts';
 import { LeaderCalls } from '../../../packages/cluster-api/src/node/calls/leader-calls.ts';
@@ -12,7 +13,6 @@ import { DiskWatch, MemberDisks } from '../../../packages/cluster-api/src/node/d
 import { DataChecks } from '../../../packages/cluster-api/src/node/integrity/data-checks.ts';
 import { TransferPolicy } from '../../../packages/cluster-api/src/node/leadership/transfer-policy.ts';
 import { VoterConditions } from '../../../packages/cluster-api/src/node/leadership/voter-conditions.ts';
-import { Admissions } from '../../../packages/cluster-api/src/node/learners/admissions.ts';
 import { admitPeer } from '../../../packages/cluster-api/src/node/membership/admit-peer.ts';
 import type { ConsensusMetrics } from '../../../packages/cluster-api/src/node/metrics/consensus-metrics.ts';
 import { DelayMeter } from '../../../packages/cluster-api/src/node/slowness/delay-meter.ts';

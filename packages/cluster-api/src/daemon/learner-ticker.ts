@@ -1,6 +1,6 @@
+import type { InvitedLearners } from '../invited-learners/invited-learners.ts';
+import type { LearnerMembership } from '../invited-learners/learner-membership.ts';
 import type { Node } from '../node/consensus/node.ts';
-import type { InvitedLearners } from '../node/learners/invited-learners.ts';
-import type { LearnerMembership } from '../node/membership/learner-membership.ts';
 import type { TaskGroup } from '../process/task-group.ts';
 
 const TICK_MS = 250;

@@ -6,7 +6,7 @@ import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
-import { INVITED_LINK_PROOF } from '../../src/peers/invited/learner-handshake.ts';
+import { INVITED_LINK_PROOF } from '../../src/invited-learners/links/learner-handshake.ts';
 import { DEFAULT_PEER_LIMITS } from '../../src/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../src/peers/link.ts';
 import { unresponsive } from '../../src/peers/wire/peer-query-call.ts';

@@ -8,7 +8,7 @@ import { findCertificatesInUse } from '../../certificates/in-use.ts';
 import { quoteName } from '../../certificates/refusal-causes.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import { invitationIdOf } from '../../invitations/key-pair.ts';
-import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../../node/learners/invitations.ts';
+import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../../invited-learners/invitations.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { EXPIRY } from './status-schema.ts';
 

@@ -4,17 +4,17 @@ import type { Invitation } from '@metad/metad-api/client';
 import { badRequest, type Problem, type Result, readExpiry, unavailable } from '@metad/metad-api/internal';
 import { formatInvitation } from '../../invitations/invitation-text.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../../invitations/key-pair.ts';
-import { problemOf } from '../../node/calls/problem.ts';
-import type { Node } from '../../node/consensus/node.ts';
 import {
   INVITATION_SETTING,
   readInvitation,
   type StoredInvitation,
   settingOfInvitation,
   stateOf,
-} from '../../node/learners/invitations.ts';
-import { type ReplicatedState, write } from '../../node/learners/replicated-state.ts';
-import type { VoterLists } from '../../node/learners/voter-lists.ts';
+} from '../../invited-learners/invitations.ts';
+import { type ReplicatedState, write } from '../../invited-learners/replicated-state.ts';
+import type { VoterLists } from '../../invited-learners/voter-lists.ts';
+import { problemOf } from '../../node/calls/problem.ts';
+import type { Node } from '../../node/consensus/node.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
 // Lists, creates and revokes invitations in the consensus thread. The routes are in api/worker/invitation-routes.ts.

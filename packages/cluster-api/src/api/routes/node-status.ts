@@ -6,6 +6,7 @@ import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-
 import { findExposures } from '../../config/exposures.ts';
 import { manageAddressOf } from '../../config/manage-address.ts';
 import { type NodeConfig, SERVE_STALE_FILE, staleAfterMs } from '../../config/node-config.ts';
+import type { InvitedLearners } from '../../invited-learners/invited-learners.ts';
 import { linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
@@ -14,7 +15,6 @@ import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { DataChecks } from '../../node/integrity/data-checks.ts';
 import type { TransferPolicy } from '../../node/leadership/transfer-policy.ts';
 import type { VoterConditions } from '../../node/leadership/voter-conditions.ts';
-import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import { findOldData } from '../../node/membership/data-directory.ts';
 import type { DelayMeter } from '../../node/slowness/delay-meter.ts';
 import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';

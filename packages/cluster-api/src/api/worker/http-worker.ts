@@ -10,13 +10,13 @@ import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
 import { isReadDamage, mayComeFrom } from '../../node/integrity/errors.ts';
-import { Signer } from '../../node/signing/signer.ts';
 import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
 import { createLogger, type Logger, programOutput } from '../../process/logger.ts';
 import { saveCompiledCode } from '../../process/program.ts';
 import { reasonOf } from '../../process/reason.ts';
 import { clientNameOf, type ServerTls } from '../../tls/server.ts';
+import { Signer } from '../../vm/signing/signer.ts';
 import { ClientMistakes } from '../ports/client-mistakes.ts';
 import { Connections } from '../ports/connections.ts';
 import { withConsole } from '../ports/console-files.ts';

@@ -7,7 +7,7 @@ import type { Credentials } from '../../../../../integrations/metadctl/src/certi
 import { dueExpiries, readExpiries } from '../../../src/api/routes/expiries.ts';
 import type { PortTls, TlsConfig } from '../../../src/config/tls.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../../../src/invitations/key-pair.ts';
-import { type StoredInvitation, settingOfInvitation } from '../../../src/node/learners/invitations.ts';
+import { type StoredInvitation, settingOfInvitation } from '../../../src/invited-learners/invitations.ts';
 
 const DAY_MS = 86_400_000;
 const START = Date.now();

@@ -4,18 +4,18 @@ import { join } from 'node:path';
 import { INVITATION_USES_SETTING, REJOIN_SETTING } from '@metad/kv-store/internal';
 import { type NodeRecord, nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { loadConfig } from '../../../src/config/load-config.ts';
-import { formatInvitation, parseInvitation } from '../../../src/invitations/invitation-text.ts';
-import { invitationIdOf, KeyPair, learnerIdOf, newSecret } from '../../../src/invitations/key-pair.ts';
-import { followVoterLists, signVoterList, type VoterList } from '../../../src/invitations/voter-list.ts';
+import { loadConfig } from '../../src/config/load-config.ts';
+import { describeNode } from '../../src/daemon/describe-node.ts';
+import { formatInvitation, parseInvitation } from '../../src/invitations/invitation-text.ts';
+import { invitationIdOf, KeyPair, learnerIdOf, newSecret } from '../../src/invitations/key-pair.ts';
+import { followVoterLists, signVoterList, type VoterList } from '../../src/invitations/voter-list.ts';
 import {
   decideJoin,
   MAX_INVITED_LEARNERS,
   type StoredInvitation,
   settingOfInvitation,
-} from '../../../src/node/learners/invitations.ts';
-import { describeNode } from '../../../src/node/membership/describe-node.ts';
-import { firstVoterList, SavedVoterList, withLearnerId } from '../../../src/node/membership/learner-files.ts';
+} from '../../src/invited-learners/invitations.ts';
+import { firstVoterList, SavedVoterList, withLearnerId } from '../../src/invited-learners/learner-files.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'metad-invitations-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { ZERO_LOG_ID } from '@metad/raft-core';
 import type { KeyPair } from '../../invitations/key-pair.ts';
 import { followVoterLists, type VoterList } from '../../invitations/voter-list.ts';
-import type { PeerIdentity } from '../handshake/peer-identity.ts';
+import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import type { EncryptedConnection } from './encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,

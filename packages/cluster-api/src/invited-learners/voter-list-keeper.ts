@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type NodeId, voters } from '@metad/raft-core';
-import type { KeyPair } from '../../invitations/key-pair.ts';
-import { hasKey, signVoterList, type VoterList } from '../../invitations/voter-list.ts';
-import type { Node } from '../consensus/node.ts';
+import type { KeyPair } from '../invitations/key-pair.ts';
+import { hasKey, signVoterList, type VoterList } from '../invitations/voter-list.ts';
+import type { Node } from '../node/consensus/node.ts';
 import { INVITATION_SETTING } from './invitations.ts';
 import { type ReplicatedState, write } from './replicated-state.ts';
 import { addVoterList, type VoterLists } from './voter-lists.ts';

@@ -2,8 +2,8 @@ import { LAST_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from '../../invitations/key-pair.ts';
 import { SIGNED_VOTER_LIST } from '../../invitations/voter-list.ts';
+import type { LinkProof } from '../../peers/handshake/link-proof.ts';
 import { bindingOf } from '../../tls/connect.ts';
-import type { LinkProof } from '../handshake/link-proof.ts';
 import type { EncryptedConnection } from './encrypted-upgrade.ts';
 
 // The handshake between an invited learner and a voter. The learner has neither the cluster token nor a certificate, so

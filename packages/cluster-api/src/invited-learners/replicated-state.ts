@@ -1,7 +1,7 @@
 import { type ContentCommand, encodeCommand, writeOf } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { LogId, StoredMembership } from '@metad/raft-core';
-import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import type { Call, CallOutcome } from '../peers/wire/call.ts';
 
 /** The state of this node, for the code that manages invited learners in the consensus thread. */
 export interface ReplicatedState {

@@ -1,5 +1,5 @@
 import type { ContentCommand, StateReader, Version } from '@metad/kv-store';
-import type { SignedVoterList } from '../../invitations/voter-list.ts';
+import type { SignedVoterList } from '../invitations/voter-list.ts';
 
 /** The prefix of a voter list's setting key. The serial follows. */
 const VOTER_LIST_SETTING = 'roster/';

@@ -2,11 +2,8 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { NodeId } from '@metad/raft-core';
-import { PEER_LOOKUP, sharedKeyOptions } from '../../tls/connect.ts';
-import { sharedKeyOf } from '../../tls/shared-key.ts';
-import { parseDialAddress } from '../../user-input/address.ts';
-import { answerHead } from '../handshake/handshake.ts';
-import { NODE } from '../handshake/peer-identity.ts';
+import { answerHead } from '../../peers/handshake/handshake.ts';
+import { NODE } from '../../peers/handshake/peer-identity.ts';
 import {
   chooseProtocol,
   explainOldOffer,
@@ -14,7 +11,10 @@ import {
   protocolOffer,
   SUPPORTED_PROTOCOLS,
   UPGRADE_STEP,
-} from '../wire/protocol.ts';
+} from '../../peers/wire/protocol.ts';
+import { PEER_LOOKUP, sharedKeyOptions } from '../../tls/connect.ts';
+import { sharedKeyOf } from '../../tls/shared-key.ts';
+import { parseDialAddress } from '../../user-input/address.ts';
 
 // Opens the encrypted connection between an invited learner and a voter. It is a plain HTTP Upgrade with TLS 1.3
 // inside, so the learner needs to know nothing about the TLS settings of the cluster port.

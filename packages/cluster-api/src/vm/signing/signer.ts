@@ -16,7 +16,7 @@ import {
   unavailable,
 } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
-import { MetricRegistry } from '../metrics/metric-registry.ts';
+import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { CryptoQueue } from './crypto-queue.ts';
 import { KeyKeeper } from './key-keeper.ts';
 import { OwnKeys } from './own-keys.ts';

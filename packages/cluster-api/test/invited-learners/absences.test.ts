@@ -1,6 +1,6 @@
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { Absences } from '../../../src/node/learners/absences.ts';
+import { Absences } from '../../src/invited-learners/absences.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

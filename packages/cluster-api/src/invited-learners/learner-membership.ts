@@ -1,20 +1,20 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import type { InvitedStart } from '../../config/node-config.ts';
-import { KeyPair } from '../../invitations/key-pair.ts';
-import { isIntact } from '../../invitations/voter-list.ts';
-import type { PeerEvent } from '../../peers/events.ts';
-import { VoterLinks } from '../../peers/invited/voter-links.ts';
-import type { PeerHandlers } from '../../peers/transport.ts';
-import { problemOf } from '../calls/problem.ts';
-import type { Node } from '../consensus/node.ts';
-import { readInvitation, stateOf } from '../learners/invitations.ts';
-import type { ReplicatedState } from '../learners/replicated-state.ts';
-import type { VoterLists } from '../learners/voter-lists.ts';
-import type { CatchUpMark } from './catch-up-mark.ts';
-import { IdentityError } from './identity.ts';
+import type { InvitedStart } from '../config/node-config.ts';
+import { KeyPair } from '../invitations/key-pair.ts';
+import { isIntact } from '../invitations/voter-list.ts';
+import { problemOf } from '../node/calls/problem.ts';
+import type { Node } from '../node/consensus/node.ts';
+import type { CatchUpMark } from '../node/membership/catch-up-mark.ts';
+import { IdentityError } from '../node/membership/identity.ts';
+import type { PlaceFile } from '../node/membership/place-file.ts';
+import type { PeerEvent } from '../peers/events.ts';
+import type { PeerHandlers } from '../peers/transport.ts';
+import { readInvitation, stateOf } from './invitations.ts';
 import { firstVoterList, openLearnerKey, SavedVoterList } from './learner-files.ts';
-import type { PlaceFile } from './place-file.ts';
+import { VoterLinks } from './links/voter-links.ts';
+import type { ReplicatedState } from './replicated-state.ts';
+import type { VoterLists } from './voter-lists.ts';
 
 export interface LearnerMembershipOptions {
   readonly start: InvitedStart;

@@ -1,11 +1,16 @@
 import type { NodeIdentity } from '@metad/kv-store';
 import { readIdentity } from '@metad/kv-store/internal';
-import type { NodeConfig } from '../../config/node-config.ts';
-import type { TlsMode } from '../../config/tls.ts';
-import { formatAddress, localAddress } from '../../user-input/address.ts';
-import { refuseExistingData, refuseQuarantined } from './data-directory.ts';
-import { describeStart, foundingMembers, refuseOtherNode, waitsToBeAdded } from './identity.ts';
-import { firstVoterList } from './learner-files.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import type { TlsMode } from '../config/tls.ts';
+import { firstVoterList } from '../invited-learners/learner-files.ts';
+import { refuseExistingData, refuseQuarantined } from '../node/membership/data-directory.ts';
+import {
+  describeStart,
+  foundingMembers,
+  refuseOtherNode,
+  waitsToBeAdded,
+} from '../node/membership/identity.ts';
+import { formatAddress, localAddress } from '../user-input/address.ts';
 
 /**
  * Describes what a node would do with this configuration, for `metad --check`. Changes nothing. Throws the error that would end

@@ -3,16 +3,16 @@ import type { Duplex } from 'node:stream';
 import { type NodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { type KeyPair, learnerIdOf } from '../../invitations/key-pair.ts';
 import type { SignedVoterList } from '../../invitations/voter-list.ts';
+import type { PeerEvent } from '../../peers/events.ts';
+import { printable } from '../../peers/handshake/handshake.ts';
+import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
+import { DEFAULT_PEER_LIMITS, type PeerLimits } from '../../peers/limits.ts';
+import { type LinkHandlers, PeerLink } from '../../peers/link.ts';
+import type { LearnerAcceptor } from '../../peers/link-routing.ts';
+import { remoteOf } from '../../peers/listener.ts';
+import type { LearnerProof } from '../../peers/wire/call.ts';
+import type { DigestMark } from '../../peers/wire/frame.ts';
 import { reasonOf } from '../../process/reason.ts';
-import type { PeerEvent } from '../events.ts';
-import { printable } from '../handshake/handshake.ts';
-import type { PeerIdentity } from '../handshake/peer-identity.ts';
-import { DEFAULT_PEER_LIMITS, type PeerLimits } from '../limits.ts';
-import { type LinkHandlers, PeerLink } from '../link.ts';
-import type { LearnerAcceptor } from '../link-routing.ts';
-import { remoteOf } from '../listener.ts';
-import type { LearnerProof } from '../wire/call.ts';
-import type { DigestMark } from '../wire/frame.ts';
 import { acceptEncrypted, decline, type EncryptedConnection, isFromLearner } from './encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,

@@ -8,12 +8,12 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import { learnerIdOf } from '../../invitations/key-pair.ts';
-import type { CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
-import type { PendingChange } from '../calls/change-order.ts';
-import { refuse } from '../calls/problem.ts';
-import { invitedNodes } from '../consensus/members.ts';
-import type { Node } from '../consensus/node.ts';
+import { learnerIdOf } from '../invitations/key-pair.ts';
+import type { PendingChange } from '../node/calls/change-order.ts';
+import { refuse } from '../node/calls/problem.ts';
+import { invitedNodes } from '../node/consensus/members.ts';
+import type { Node } from '../node/consensus/node.ts';
+import type { CallOutcome, LearnerProof } from '../peers/wire/call.ts';
 import { decideJoin } from './invitations.ts';
 import { type ReplicatedState, write } from './replicated-state.ts';
 

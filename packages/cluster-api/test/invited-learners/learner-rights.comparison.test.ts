@@ -1,6 +1,6 @@
 import { logIndex, nodeId } from '@metad/raft-core';
 import { expect, test, vi } from 'vitest';
-import { LearnerRights, type RightsOptions } from '../../../src/node/learners/learner-rights.ts';
+import { LearnerRights, type RightsOptions } from '../../src/invited-learners/learner-rights.ts';
 
 test("an invited learner can ask for a comparison, but can't hurry it, name the right node, or speak for the leader", () => {
   const comparison = vi.fn();

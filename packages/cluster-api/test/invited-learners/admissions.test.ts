@@ -1,9 +1,9 @@
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, test, vi } from 'vitest';
-import type { PendingChange } from '../../../src/node/calls/change-order.ts';
-import { Admissions } from '../../../src/node/learners/admissions.ts';
-import type { CallOutcome } from '../../../src/peers/wire/call.ts';
-import { DONE } from '../../support/peer-harness.ts';
+import { Admissions } from '../../src/invited-learners/admissions.ts';
+import type { PendingChange } from '../../src/node/calls/change-order.ts';
+import type { CallOutcome } from '../../src/peers/wire/call.ts';
+import { DONE } from '../support/peer-harness.ts';
 
 const LEARNER = nodeId(7);
 const REFUSED = { type: 'refused', error: { type: 'outdated' } } as const;

@@ -2,13 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
 import { createDirectory, namingFile, unlessFull, writeDurably } from '@metad/kv-store/internal';
-import { LEARNER_KEY_FILE } from '../../config/invited-start.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import type { Invitation } from '../../invitations/invitation-text.ts';
-import { KeyPair, learnerIdOf } from '../../invitations/key-pair.ts';
-import { VOTER_LIST, type VoterList } from '../../invitations/voter-list.ts';
-import type { TrustedVoters } from '../../peers/invited/verify-voter.ts';
-import { IdentityError } from './identity.ts';
+import { LEARNER_KEY_FILE } from '../config/invited-start.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import type { Invitation } from '../invitations/invitation-text.ts';
+import { KeyPair, learnerIdOf } from '../invitations/key-pair.ts';
+import { VOTER_LIST, type VoterList } from '../invitations/voter-list.ts';
+import { IdentityError } from '../node/membership/identity.ts';
+import type { TrustedVoters } from './links/verify-voter.ts';
 
 // The files of an invited learner: its key, and the voter list that it trusts. The learner's node id is derived from
 // its key. The key is saved before the learner dials, so the learner knows its id from the start, and a repeated join

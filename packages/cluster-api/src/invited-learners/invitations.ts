@@ -2,9 +2,9 @@ import type { Setting } from '@metad/kv-store';
 import { readInvitationUses, readRejoinRecord, type SettingsReader } from '@metad/kv-store/internal';
 import type { Invitation } from '@metad/metad-api/client';
 import type { Membership } from '@metad/raft-core';
-import { invitationIdOf, learnerIdOf } from '../../invitations/key-pair.ts';
-import type { LearnerProof } from '../../peers/wire/call.ts';
-import { invitedNodes } from '../consensus/members.ts';
+import { invitationIdOf, learnerIdOf } from '../invitations/key-pair.ts';
+import { invitedNodes } from '../node/consensus/members.ts';
+import type { LearnerProof } from '../peers/wire/call.ts';
 
 // Invitations as the state stores them, and the rules that decide whether a learner may join.
 
