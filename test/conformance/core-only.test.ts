@@ -13,7 +13,7 @@ import { loadCases } from './case-format.ts';
 import { Nodes } from './nodes.ts';
 import { replaySteps } from './replay.ts';
 
-/** Serves both APIs with an empty state, and with nothing from `features/`. */
+/** Serves both APIs with an empty state, and with nothing from `vm/`. */
 async function serveCore() {
   const replica = new InProcessReplica();
   const settings = { ...DEFAULT_METAD_SETTINGS, xff: true, catchUpTimeoutMs: 1000 };

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { REPORT_HEADER } from '../../packages/metad-api/src/features/records/gateway-protocol.ts';
+import { REPORT_HEADER } from '../../packages/metad-api/src/vm/records/gateway-protocol.ts';
 import { guideVm, HEALTHY, VM_UUID } from '../../packages/metad-api/test/support/test-gateway.ts';
 import { TestGateway, writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';

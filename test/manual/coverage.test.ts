@@ -54,7 +54,7 @@ test.for([
   {
     kind: "header of the gateway's protocol",
     page: 'integrations/gateway/PROTOCOL',
-    names: namesIn(`${API}/features/records/gateway-protocol.ts`, /_HEADER = '(.+)'/g),
+    names: namesIn(`${API}/vm/records/gateway-protocol.ts`, /_HEADER = '(.+)'/g),
     sample: 'x-metad-gateway-nic',
   },
 ])('each $kind is in $page', ({ page, names, sample }) => {

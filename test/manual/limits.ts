@@ -31,16 +31,16 @@ function setting(name: string): string {
 
 const REGISTRY = 'kv-store/commands/registry';
 const LEASE = 'kv-store/commands/lease';
-const LEASES = 'metad-api/features/leases';
+const LEASES = 'metad-api/extensions/leases';
 const HISTORY = 'kv-store/apply/history/history-table';
 const RETRIES = 'kv-store/apply/tables/request-table';
-const YAML = 'metad-api/features/boot-files/files/yaml-file';
-const REPORT = 'metad-api/features/reports/report-body';
-const POSTS = 'metad-api/features/reports/guest-reports';
-const IDENTITY = 'metad-api/features/identity/host-identity';
-const TOKENS = 'metad-api/features/identity/requests/identity-tokens';
-const ENROLLER = 'metad-api/features/enrollment/requests/enroller';
-const GATEWAYS = 'metad-api/features/gateways/status';
+const YAML = 'metad-api/vm/boot-files/files/yaml-file';
+const REPORT = 'metad-api/vm/reports/report-body';
+const POSTS = 'metad-api/vm/reports/guest-reports';
+const IDENTITY = 'metad-api/vm/identity/host-identity';
+const TOKENS = 'metad-api/vm/identity/requests/identity-tokens';
+const ENROLLER = 'metad-api/vm/enrollment/requests/enroller';
+const GATEWAYS = 'metad-api/vm/gateways/status';
 const READER = 'metad-api/core/view/leaf-reader';
 const CONNECTIONS = 'cluster-api/config/connection-limits';
 const SHAPE = shapeLimits({});
@@ -67,7 +67,7 @@ const DATA: readonly Row[] = [
   ['layers of a mapping target', count('metad-api/core/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
   [
     'mapping keys and rules of a range',
-    `${count('metad-api/features/ranges/range-routes', 'MAX_ITEMS')}, with ${count('metad-api/features/ranges/range-routes', 'MAX_CHARACTERS')} characters`,
+    `${count('metad-api/vm/ranges/range-routes', 'MAX_ITEMS')}, with ${count('metad-api/vm/ranges/range-routes', 'MAX_CHARACTERS')} characters`,
     '400',
   ],
 ];
@@ -77,7 +77,7 @@ const HOSTS: readonly Row[] = [
   ['profiles of a host', count(REGISTRY.replace('registry', 'profile'), 'MAX_HOST_PROFILES'), '400'],
   [
     'each boot file that is merged, after unpacking',
-    `${size('metad-api/features/boot-files/user-data/join', 'MAX_JOINED_BYTES')}, ${count('metad-api/features/boot-files/user-data/faults', 'MAX_PARTS')} parts`,
+    `${size('metad-api/vm/boot-files/user-data/join', 'MAX_JOINED_BYTES')}, ${count('metad-api/vm/boot-files/user-data/faults', 'MAX_PARTS')} parts`,
     '400',
   ],
   [
@@ -87,12 +87,12 @@ const HOSTS: readonly Row[] = [
   ],
   [
     'the boot file `meta-data`',
-    `${size(YAML, 'MAX_BYTES')}, ${count(YAML, 'MAX_DEPTH')} levels, ${count('metad-api/features/boot-files/files/meta-data', 'MAX_YAML_TOKENS')} YAML tokens`,
+    `${size(YAML, 'MAX_BYTES')}, ${count(YAML, 'MAX_DEPTH')} levels, ${count('metad-api/vm/boot-files/files/meta-data', 'MAX_YAML_TOKENS')} YAML tokens`,
     '400',
   ],
   [
     'a `network-config` that is translated for OpenStack',
-    `${size(YAML, 'MAX_BYTES')}, ${count('metad-api/features/boot-files/network/translation', 'MAX_YAML_TOKENS')} YAML tokens, ${count('metad-api/features/boot-files/network/section', 'MAX_ITEMS')} list items`,
+    `${size(YAML, 'MAX_BYTES')}, ${count('metad-api/vm/boot-files/network/translation', 'MAX_YAML_TOKENS')} YAML tokens, ${count('metad-api/vm/boot-files/network/section', 'MAX_ITEMS')} list items`,
     'a warning',
   ],
   [
@@ -134,7 +134,7 @@ const HOSTS: readonly Row[] = [
     `${count(ENROLLER, 'ENROLLMENT_RATE.burst')}, then one every ${time(ENROLLER, 'ENROLLMENT_RATE.intervalMs')}`,
     '503',
   ],
-  ['networks with settings', count('metad-api/features/networks/networks', 'MAX_NETWORKS'), '400'],
+  ['networks with settings', count('metad-api/vm/networks/networks', 'MAX_NETWORKS'), '400'],
   ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
   [
     'network listeners per node',
@@ -160,13 +160,13 @@ const REQUESTS: readonly Row[] = [
   ['nesting depth of JSON', count('metad-api/core/routing/json-shape', 'MAX_DEPTH'), '400'],
   [
     'operations, or conditions, in a batch',
-    count('metad-api/features/batches/batch-route', 'MAX_ITEMS'),
+    count('metad-api/extensions/batches/batch-route', 'MAX_ITEMS'),
     '400',
   ],
   ['`Idempotency-Key`', size('kv-store/commands/command', 'MAX_KEY_BYTES'), '400'],
   [
     'a search text',
-    `${count('metad-api/features/search/search-routes', 'MAX_TEXT_CHARACTERS')} characters`,
+    `${count('metad-api/extensions/search/search-routes', 'MAX_TEXT_CHARACTERS')} characters`,
     '400',
   ],
   [
@@ -181,12 +181,12 @@ const REQUESTS: readonly Row[] = [
   ],
   [
     'entries in a page',
-    count('metad-api/features/search/search-routes', 'MAX_PAGE_ITEMS'),
+    count('metad-api/extensions/search/search-routes', 'MAX_PAGE_ITEMS'),
     'reduced to the limit',
   ],
   [
     'values of one version in `/v1/changes`',
-    size('metad-api/features/history/change-page', 'MAX_VERSION_CHARACTERS'),
+    size('metad-api/extensions/history/change-page', 'MAX_VERSION_CHARACTERS'),
     '410; read the current data again',
   ],
   ['changes in a preview', count('kv-store/state/previewer', 'MAX_CHANGES'), 'the list is truncated'],
@@ -209,7 +209,7 @@ const LOAD: readonly Row[] = [
   ['connections to each of the other ports', count(CONNECTIONS, 'MAX_ADMIN_CONNECTIONS'), '429 or 503'],
   [
     'long polls of `/v1/changes`',
-    count('metad-api/features/history/history-waits', 'MAX_WAITS'),
+    count('metad-api/extensions/history/history-waits', 'MAX_WAITS'),
     '429 or 503',
   ],
   ['writes in flight', setting('max_inflight_proposals'), '503'],
@@ -242,12 +242,12 @@ const LOAD: readonly Row[] = [
   ['previews in flight', count('cluster-api/node/calls/previews', 'MAX_OPEN'), '503'],
   [
     'scans of all hosts, as for readers and rollouts',
-    `${count('metad-api/features/delivery/scan/scans', 'MAX_AT_ONCE')} at once, and ${count('metad-api/features/delivery/scan/scans', 'MAX_QUEUED')} that wait; ${time('metad-api/features/delivery/scan/scans', 'MAX_DURATION_MS')} including the wait`,
+    `${count('metad-api/vm/delivery/scan/scans', 'MAX_AT_ONCE')} at once, and ${count('metad-api/vm/delivery/scan/scans', 'MAX_QUEUED')} that wait; ${time('metad-api/vm/delivery/scan/scans', 'MAX_DURATION_MS')} including the wait`,
     '429 or 503',
   ],
   [
     'requests that wait for a rollout',
-    `${count('metad-api/features/delivery/rollout/rollout-waits', 'MAX_WAITS')}, about half of them from one address`,
+    `${count('metad-api/vm/delivery/rollout/rollout-waits', 'MAX_WAITS')}, about half of them from one address`,
     '429 or 503',
   ],
   [
@@ -285,7 +285,7 @@ const RETENTION: readonly Row[] = [
   ],
   [
     'registered addresses whose requests a node records',
-    count('metad-api/features/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
+    count('metad-api/vm/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
     'further addresses are not recorded',
   ],
   [
@@ -301,42 +301,38 @@ const RETENTION: readonly Row[] = [
 ];
 
 const ACCESS: readonly Row[] = [
-  ['credentials', count('metad-api/features/credentials/credential-routes', 'MAX_CREDENTIALS'), '409'],
+  ['credentials', count('metad-api/extensions/credentials/credential-routes', 'MAX_CREDENTIALS'), '409'],
   [
     "paths in a credential's scope",
-    count('metad-api/features/credentials/credential-routes', 'MAX_PATHS'),
+    count('metad-api/extensions/credentials/credential-routes', 'MAX_PATHS'),
     '400',
   ],
-  [
-    'lifetime of a session token',
-    time('metad-api/features/sessions/sessions', 'MAX_TTL_SECONDS * 1000'),
-    '400',
-  ],
+  ['lifetime of a session token', time('metad-api/vm/sessions/sessions', 'MAX_TTL_SECONDS * 1000'), '400'],
   [
     'clients with their own session mode',
-    count('metad-api/features/network-settings/session-routes', 'MAX_CLIENTS'),
+    count('metad-api/vm/network-settings/session-routes', 'MAX_CLIENTS'),
     '413',
   ],
-  ['gateway keys', count('metad-api/features/records/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
+  ['gateway keys', count('metad-api/vm/records/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
   [
     "networks in a gateway's configuration file",
-    count('metad-api/features/gateways/routes/gateway-routes', 'MAX_NETWORKS'),
+    count('metad-api/vm/gateways/routes/gateway-routes', 'MAX_NETWORKS'),
     '400',
   ],
   ['assigned bridges and VLANs', count('metad-api/client/gateway-assignments', 'MAX_SEGMENTS'), '409'],
   [
     'patterns of managed bridges',
-    count('metad-api/features/gateways/assignments/assignment-schemas', 'MAX_PATTERNS'),
+    count('metad-api/vm/gateways/assignments/assignment-schemas', 'MAX_PATTERNS'),
     '400',
   ],
   [
     'preferred nodes assigned to a gateway',
-    count('metad-api/features/gateways/assignments/assignment-schemas', 'MAX_PREFERRED'),
+    count('metad-api/vm/gateways/assignments/assignment-schemas', 'MAX_PREFERRED'),
     '400',
   ],
   [
     'revoked gateway keys',
-    count('metad-api/features/records/gateway-keys', 'MAX_REVOKED_KEYS'),
+    count('metad-api/vm/records/gateway-keys', 'MAX_REVOKED_KEYS'),
     'the oldest record is deleted',
   ],
   [

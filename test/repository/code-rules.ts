@@ -144,7 +144,7 @@ export const SOURCE_RULES: readonly Rule[] = [
     name: "a file of routes ties its JSON schemas to the client's types, or says why not",
     breaches: (files) => sourcesThat(files, ({ text }) => hasUntiedSchemas(text)),
     refuses: eachAt(
-      'packages/metad-api/src/features/disks/disk-routes.ts',
+      'packages/metad-api/src/vm/disks/disk-routes.ts',
       "createRoute({ responses: documentResponses('The disk', z.object({ bytes })) });",
       'createRoute({ request: { body: jsonBody(DISK) } });',
     ),

@@ -5,9 +5,9 @@ import { ContextFile } from '../../integrations/metadctl/src/framework/context-f
 import { formatYaml } from '../../integrations/operator-shared/src/files/format-yaml.ts';
 import { documentOf } from '../../packages/metad-api/src/core/render/document.ts';
 import { writeYaml } from '../../packages/metad-api/src/core/render/yaml-writer.ts';
-import { jsonOf } from '../../packages/metad-api/src/features/boot-files/files/value.ts';
-import { readYaml } from '../../packages/metad-api/src/features/boot-files/files/yaml-file.ts';
-import { findCloudInitFault } from '../../packages/metad-api/src/features/boot-files/user-data/cloud-init.ts';
+import { jsonOf } from '../../packages/metad-api/src/vm/boot-files/files/value.ts';
+import { readYaml } from '../../packages/metad-api/src/vm/boot-files/files/yaml-file.ts';
+import { findCloudInitFault } from '../../packages/metad-api/src/vm/boot-files/user-data/cloud-init.ts';
 import { CLOUD_CONFIGS } from '../../packages/metad-api/test/support/cloud-configs.ts';
 import { ROOT, sh } from './shell.ts';
 

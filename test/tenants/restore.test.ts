@@ -3,8 +3,8 @@ import { MIN_SKIP, SkippedVersions } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { acceptEdits } from '../../packages/kv-store/test/support/checksums.ts';
 import { WARNING_HEADER } from '../../packages/metad-api/src/core/http/headers.ts';
-import { MARK_HEADER } from '../../packages/metad-api/src/features/records/gateway-protocol.ts';
-import { MAX_MARK_LENGTH } from '../../packages/metad-api/src/features/records/tenant-mark.ts';
+import { MARK_HEADER } from '../../packages/metad-api/src/vm/records/gateway-protocol.ts';
+import { MAX_MARK_LENGTH } from '../../packages/metad-api/src/vm/records/tenant-mark.ts';
 import {
   EnrollingCluster,
   type TestVm,

@@ -4,10 +4,10 @@ import { DEFAULT_METAD_SETTINGS } from '../src/core/settings.ts';
 import { Entitlements } from '../src/core/view/entitlement-cache.ts';
 import { RecordCache } from '../src/core/view/record-cache.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
-import { BOOT_VIEWS } from '../src/features/boot-files/boot-files.ts';
-import { EndedHosts } from '../src/features/isolation/ended-hosts.ts';
-import { ClientRecord, PathEntry } from '../src/features/request-log/client-record.ts';
-import { FormerRecords } from '../src/features/request-log/former-records.ts';
+import { BOOT_VIEWS } from '../src/vm/boot-files/boot-files.ts';
+import { EndedHosts } from '../src/vm/isolation/ended-hosts.ts';
+import { ClientRecord, PathEntry } from '../src/vm/request-log/client-record.ts';
+import { FormerRecords } from '../src/vm/request-log/former-records.ts';
 import { TestNode } from './support/test-node.ts';
 
 // What the caches and indexes keep of removed hosts. The response cache has its tests in read/answer-cache.test.ts.

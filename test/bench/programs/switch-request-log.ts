@@ -19,7 +19,7 @@ if (threads.isMainThread) {
   Object.assign(threads, { Worker });
   syncBuiltinESMExports();
 } else {
-  const { Recorder } = await import('../../../packages/metad-api/src/features/request-log/recorder.ts');
+  const { Recorder } = await import('../../../packages/metad-api/src/vm/request-log/recorder.ts');
   const { noteAnswer } = Recorder.prototype;
   const file = join(threads.workerData.config.dataDir, 'turns');
   let [isOn, responses, cpu] = [true, 0, process.cpuUsage()];

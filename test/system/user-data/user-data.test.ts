@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { finish } from '../../../packages/metad-api/src/core/steps.ts';
-import { bootWarnings } from '../../../packages/metad-api/src/features/boot-files/warnings.ts';
+import { bootWarnings } from '../../../packages/metad-api/src/vm/boot-files/warnings.ts';
 import { seeds } from '../../runner/effort.ts';
 import { consume } from './consume.ts';
 import { changedSamples, GOOD_SAMPLES, type Sample } from './samples.ts';

@@ -6,8 +6,8 @@ import type {
   AssignmentChange,
   AssignmentResult,
 } from '../../src/client/gateway-assignments.ts';
-import { restoredGatewayKeys } from '../../src/features/records/gateway-keys.ts';
-import { NIC_HEADER, QUERY_HEADER, SEGMENT_HEADER } from '../../src/features/records/gateway-protocol.ts';
+import { restoredGatewayKeys } from '../../src/vm/records/gateway-keys.ts';
+import { NIC_HEADER, QUERY_HEADER, SEGMENT_HEADER } from '../../src/vm/records/gateway-protocol.ts';
 import { GatewayCluster, type Hypervisor, NODES } from './gateway-cluster.ts';
 import { newGatewayKey } from './gateway-node.ts';
 

@@ -1,5 +1,6 @@
 import type { GuestRequests } from '../../src/client/delivery.ts';
 import type { ManagedHost } from '../../src/client/managed-hosts.ts';
+import type { MetadDependencies } from '../../src/metad-apps.ts';
 import {
   HOST_HEADER,
   NIC_HEADER,
@@ -8,8 +9,7 @@ import {
   TAGS_HEADER,
   UUID_HEADER,
   VM_HEADER,
-} from '../../src/features/records/gateway-protocol.ts';
-import type { MetadDependencies } from '../../src/metad-apps.ts';
+} from '../../src/vm/records/gateway-protocol.ts';
 import { GatewayCluster, type Hypervisor, type RelayedAnswer } from './gateway-cluster.ts';
 import { versionOf } from './test-node.ts';
 

@@ -7,9 +7,9 @@ import type { GatewayDetails, GatewayStatusList } from '../../src/client/managed
 import { markAsGateway } from '../../src/core/http/connection-key.ts';
 import type { Replica } from '../../src/core/replica.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
-import type { GatewayStream } from '../../src/features/gateways/requests/stream-exchange.ts';
-import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/features/records/gateway-protocol.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
+import type { GatewayStream } from '../../src/vm/gateways/requests/stream-exchange.ts';
+import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/vm/records/gateway-protocol.ts';
 import { newGatewayKey } from './gateway-node.ts';
 import { InProcessReplica } from './in-process-replica.ts';
 import { HEALTHY } from './test-gateway.ts';

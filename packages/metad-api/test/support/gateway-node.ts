@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { fingerprintOf } from '../../src/features/records/gateway-keys.ts';
+import { fingerprintOf } from '../../src/vm/records/gateway-keys.ts';
 import { listening } from './listening.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import type { NodeParts } from './test-node.ts';

@@ -1,7 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import type { Grant, StateView } from '@metad/kv-store/internal';
-import { joinFiles } from '../../src/features/boot-files/user-data/join.ts';
+import { joinFiles } from '../../src/vm/boot-files/user-data/join.ts';
 import { NOT_FOUND } from './test-node.ts';
 
 // What a client sees, computed from the whole stored state. It shares no code with `src/view`.

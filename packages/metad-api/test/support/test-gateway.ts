@@ -1,14 +1,14 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { addressOf } from '../../src/core/http/client-name.ts';
-import { storedGatewayKey } from '../../src/features/records/gateway-keys.ts';
+import type { MetadApps } from '../../src/metad-apps.ts';
+import { storedGatewayKey } from '../../src/vm/records/gateway-keys.ts';
 import {
   NIC_HEADER,
   QUERY_HEADER,
   REPORT_HEADER,
   UUID_HEADER,
-} from '../../src/features/records/gateway-protocol.ts';
-import type { MetadApps } from '../../src/metad-apps.ts';
+} from '../../src/vm/records/gateway-protocol.ts';
 import { listening } from './listening.ts';
 
 // In tests, a request whose `client` is a MAC address arrives on the connection of this gateway.

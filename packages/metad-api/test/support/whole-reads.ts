@@ -6,7 +6,7 @@ import { finish } from '../../src/core/steps.ts';
 import type { Entitlement } from '../../src/core/view/entitlements.ts';
 import { LeafReader, METADATA_LIMITS } from '../../src/core/view/leaf-reader.ts';
 import { readMetadata } from '../../src/core/view/metadata-read.ts';
-import { BOOT_VIEWS } from '../../src/features/boot-files/boot-files.ts';
+import { BOOT_VIEWS } from '../../src/vm/boot-files/boot-files.ts';
 
 /** Reads what a client sees at a path, in one turn. */
 export function readWhole(view: StateView, entitlement: Entitlement, path: string): ReadResult {

@@ -10,7 +10,7 @@ import type { GuestConsistency } from './guest-consistency.ts';
 import type { PendingResponse } from './pending-response.ts';
 import type { StaleGuard } from './stale-guard.ts';
 
-/** The special treatment of requests for boot files. Implemented by `features/boot-files`. */
+/** The special treatment of requests for boot files. Implemented by `vm/boot-files`. */
 export interface BootPolicy {
   /** Returns true if the request may use an earlier read barrier instead of passing its own. */
   tryShareBarrier(response: PendingResponse): boolean;

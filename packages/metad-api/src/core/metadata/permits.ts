@@ -17,7 +17,7 @@ export interface PermitHolder {
   withdraw(end: PermitEnd): void;
 }
 
-/** Authorizes reads. Implemented by `features/sessions`. The core passes back only permits that `admit` has returned. */
+/** Authorizes reads. Implemented by `vm/sessions`. The core passes back only permits that `admit` has returned. */
 export interface PermitIssuer {
   /** The errors for a read that gets no permit, and for a read whose permit ends with `tokenNeeded`. */
   readonly problems: { readonly refused: Problem; readonly ended: Problem };

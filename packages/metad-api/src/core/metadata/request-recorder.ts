@@ -35,7 +35,7 @@ export interface ObservedRequest extends OpenRequest, Readonly<CacheNotes> {
   entry: object | null | undefined;
 }
 
-/** Observes the requests of the metadata port. Implemented by `features/request-log`. */
+/** Observes the requests of the metadata port. Implemented by `vm/request-log`. */
 export interface RequestRecorder {
   readonly readClaim: (query: URLSearchParams | null) => Checked<Claim | null>;
   /** Called after a response was sent. */

@@ -3,7 +3,7 @@ import type { ReadResult } from '../render/read-result.ts';
 
 /**
  * Converts boot files into the documents that cloud-init and similar agents request. The core caches these documents and
- * wakes their long polls, but does not know their formats. `features/boot-files` implements this interface.
+ * wakes their long polls, but does not know their formats. `vm/boot-files` implements this interface.
  */
 export interface BootViews {
   /** Returns null if neither the host nor its profiles have boot files. `client` is one of the host's addresses. */

@@ -67,7 +67,7 @@ const UNTRUSTED_PROXY = refusedProxy(
 
 /**
  * Identifies callers as the original Metad does: by the peer address, or by `X-Forwarded-For` from a trusted proxy.
- * `features/callers` extends this class with networks, gateways and OpenStack.
+ * `vm/callers` extends this class with networks, gateways and OpenStack.
  */
 export class AddressCallers {
   readonly #clientIp: ClientIp;

@@ -4,7 +4,7 @@ import http2 from 'node:http2';
 import { type AddressInfo, connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { StreamExchange } from '../../../src/features/gateways/requests/stream-exchange.ts';
+import { StreamExchange } from '../../../src/vm/gateways/requests/stream-exchange.ts';
 import { listening } from '../../support/listening.ts';
 import { TestNode } from '../../support/test-node.ts';
 

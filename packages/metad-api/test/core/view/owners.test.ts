@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
-import { Sessions } from '../../../src/features/sessions/sessions.ts';
-import { keyOf, makeToken } from '../../../src/features/sessions/token.ts';
+import { Sessions } from '../../../src/vm/sessions/sessions.ts';
+import { keyOf, makeToken } from '../../../src/vm/sessions/token.ts';
 import { writeMany } from '../../support/large-tree.ts';
 import { ADDRESS, SECRET_PATH, TenantNode } from '../../support/tenant-node.ts';
 import { settle, versionOf } from '../../support/test-node.ts';

@@ -56,11 +56,11 @@ export interface ManageParts {
   readonly scheduler: ReadScheduler;
   readonly settings: MetadSettings;
   readonly clock: Clock;
-  /** Checks a write that changes more than data. Implemented by `features/write-review`. */
+  /** Checks a write that changes more than data. Implemented by `vm/write-review`. */
   readonly reviewWrite?: (write: WriteToReview) => Promise<Checked<ReviewedWrite>>;
-  /** Tries a write without storing it. Implemented by `features/history`. */
+  /** Tries a write without storing it. Implemented by `extensions/history`. */
   readonly preview?: (write: CheckedWrite) => Promise<Result>;
-  /** Reads a branch at an earlier version. Implemented by `features/history`. */
+  /** Reads a branch at an earlier version. Implemented by `extensions/history`. */
   readonly readPastTree?: (
     view: StateView,
     at: Branch & { readonly version: Version },
