@@ -29,7 +29,7 @@ function setting(name: string): string {
   return `${digits(Number(number))}${unit && ` ${unit === 'm' ? 'min' : unit}`} (\`--${name}\`)`;
 }
 
-const REGISTRY = 'kv-store/commands/registry';
+const REGISTRY = 'kv-store/vm/commands/registry';
 const LEASE = 'kv-store/commands/lease';
 const LEASES = 'metad-api/extensions/leases';
 const HISTORY = 'kv-store/apply/history/history-table';
@@ -123,10 +123,14 @@ const HOSTS: readonly Row[] = [
     '429',
   ],
   ['a request for an identity token', size(TOKENS, 'MAX_BODY_BYTES'), '400'],
-  ['signing keys of a voter', count('kv-store/commands/issuer', 'MAX_NODE_KEYS'), 'new keys are postponed'],
+  [
+    'signing keys of a voter',
+    count('kv-store/vm/commands/issuer', 'MAX_NODE_KEYS'),
+    'new keys are postponed',
+  ],
   [
     'enrolled hosts of a network',
-    `${count('kv-store/apply/hosts/enrollment', 'DEFAULT_ENROLL_LIMIT')} by default`,
+    `${count('kv-store/vm/registry/enrollment', 'DEFAULT_ENROLL_LIMIT')} by default`,
     '[refused](enrollment.md#refusals)',
   ],
   [

@@ -1,4 +1,4 @@
-import { allAddressesOf, allNetworksOf } from '@metad/kv-store/internal';
+import { allAddressesOf, allNetworksOf } from '@metad/kv-store/internal/vm';
 import type { ManagedHost, ManagedNetwork } from '@metad/metad-api/client';
 import { expect } from 'vitest';
 import { ADDRESSES, GUARDED } from './random-commands.ts';

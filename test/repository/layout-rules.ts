@@ -1,17 +1,18 @@
 import { basename, dirname, relative } from 'node:path';
 import { importedFiles, importsThat, partsInCycles } from './imports.ts';
 import { eachAt, type File, mismatches, type Rule, sourcesIn } from './rule.ts';
+import { isInVm } from './vm-boundary.ts';
 
 const METAD_API = 'packages/metad-api/src';
 const CLUSTER_API = 'packages/cluster-api/src';
-const SERVER = `${CLUSTER_API}/server`;
-const TOOLS = `${CLUSTER_API}/tools`;
-const ENTRY_FOR_TOOLS = `${SERVER}/for-tools.ts`;
 
-/** The subfolders of each of these folders, the lowest first. A subfolder may import only from those before it. */
+/**
+ * The subfolders of each of these folders, the lowest first. A subfolder may import only from those before it.
+ * vm-boundary.ts has the rule for imports from `vm`.
+ */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = {
-  'packages/kv-store/src': ['files', 'commands', 'log', 'apply', 'state', 'snapshots', 'compare'],
-  [METAD_API]: ['client', 'core', 'features'],
+  'packages/kv-store/src': ['files', 'commands', 'log', 'apply', 'state', 'snapshots', 'compare', 'vm'],
+  [METAD_API]: ['client', 'core', 'extensions', 'vm'],
   [`${METAD_API}/core`]: [
     'http',
     'render',
@@ -25,71 +26,70 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'metadata',
     'manage',
   ],
-  [`${METAD_API}/features`]: [
-    ...['records', 'peer-queries', 'credentials', 'ranges', 'search'],
-    ...['networks', 'callers', 'sessions', 'identity', 'isolation'],
-    ...['request-log', 'boot-files', 'gateways', 'delivery', 'history'],
-    ...['hosts', 'enrollment', 'profiles', 'reports', 'explain'],
-    ...['network-settings', 'leases', 'batches', 'write-review'],
+  [`${METAD_API}/vm`]: [
+    ...['records', 'peer-queries', 'ranges', 'networks', 'callers'],
+    ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files'],
+    ...['gateways', 'delivery', 'hosts', 'enrollment', 'profiles'],
+    ...['reports', 'explain', 'network-settings', 'write-review'],
   ],
-  [CLUSTER_API]: ['common', 'server', 'tools'],
-  [SERVER]: ['process', 'certificates', 'invitations', 'config', 'tls', 'peers', 'node', 'api', 'daemon'],
-  [TOOLS]: ['shared', 'metadctl', 'console'],
+  [CLUSTER_API]: [
+    ...['process', 'user-input', 'backup-streams', 'certificates', 'invitations', 'config', 'tls'],
+    ...['peers', 'node', 'invited-learners', 'api', 'daemon', 'vm'],
+  ],
 };
 
 /** These files stand beside the layers and import the highest ones, so no layer may import them. */
-const ENTRIES = ['index.ts', 'internal.ts', 'main.ts', 'metad-apps.ts', 'for-tools.ts'];
+const ENTRIES = ['index.ts', 'internal.ts', 'main.ts', 'metad-apps.ts'];
 
 const MAX_FILES_IN_TEST_FOLDER = 30;
 
 /** The folders inside the packages, and what may import what. */
 export const LAYOUT_RULES: readonly Rule[] = [
   {
-    name: 'the server imports no tool',
-    breaches: (files) =>
-      importsThat(filesIn(files, SERVER), (other) => other.startsWith(`${TOOLS}/`), importedFiles),
-    refuses: eachAt(
-      `${SERVER}/api/one.ts`,
-      "import { health } from '../../tools/shared/one.ts';",
-      "import type { Output } from '../../tools/metadctl/one.ts';",
-      "await import('../../tools/console/one.ts');",
-    ),
-  },
-  {
-    name: 'the tools import the server only through for-tools.ts',
+    name: 'a package or a tool imports the files of no other, except those of operator-shared',
     breaches: (files) =>
       importsThat(
-        filesIn(files, TOOLS),
-        (other) => other.startsWith(`${SERVER}/`) && other !== ENTRY_FOR_TOOLS,
+        sourcesIn(files),
+        (other, { path }) =>
+          ownerOf(other) !== ownerOf(path) &&
+          !(path.startsWith('integrations/') && ownerOf(other) === 'integrations/operator-shared'),
         importedFiles,
       ),
-    refuses: eachAt(
-      `${TOOLS}/metadctl/one.ts`,
-      "import { SETTINGS } from '../../server/config/one.ts';",
-      "import type { Node } from '../../server/node/one.ts';",
-    ),
+    refuses: [
+      ...eachAt(
+        `${CLUSTER_API}/api/one.ts`,
+        "import { health } from '../../../../integrations/operator-shared/src/one.ts';",
+        "import type { Output } from '../../../../integrations/metadctl/src/one.ts';",
+        "await import('../../../../integrations/console/src/one.ts');",
+      ),
+      { 'integrations/metadctl/src/one.ts': "import '../../../packages/cluster-api/src/config/one.ts';" },
+      { 'integrations/operator-shared/src/one.ts': "import '../../metadctl/src/one.ts';" },
+    ],
   },
   {
     name: 'a folder imports only from lower layers',
     breaches: (files) =>
       Object.entries(LAYERS).flatMap(([folder, layers]) => layerBreaches(files, folder, layers)),
     refuses: [
-      { [`${SERVER}/node/signing/signer.ts`]: "import '../../api/one.ts';" },
-      { [`${CLUSTER_API}/common/one.ts`]: "import '../server/for-tools.ts';" },
-      { [`${TOOLS}/shared/health.ts`]: "import '../../index.ts';" },
-      { [`${METAD_API}/core/read/one.ts`]: "import type { Recorder } from '../../features/one.ts';" },
-      { [`${METAD_API}/features/gateways/status/one.ts`]: "import '../../hosts/one.ts';" },
+      { [`${CLUSTER_API}/node/calls/one.ts`]: "import '../../api/one.ts';" },
+      { [`${CLUSTER_API}/process/one.ts`]: "import '../internal.ts';" },
+      { [`${METAD_API}/core/read/one.ts`]: "import type { Waits } from '../../extensions/one.ts';" },
+      { [`${METAD_API}/vm/gateways/status/one.ts`]: "import '../../hosts/one.ts';" },
       { [`${METAD_API}/core/core-parts.ts`]: "import '../metad-apps.ts';" },
       { [`${CLUSTER_API}/misc/one.ts`]: '' },
-      { [`${SERVER}/peers/one.ts`]: null },
+      { [`${CLUSTER_API}/peers/one.ts`]: null },
     ],
   },
   {
     name: 'the folders of a package import each other in one direction only',
-    // A file beside the top folders is a part of its own.
+    // A file beside the top folders is a part of its own. The files that connect `vm` with the rest close no circle.
     breaches: (files) =>
-      partsInCycles(sourcesIn(files), (path) =>
-        dirname(path) in LAYERS || basename(dirname(path)) === 'src' ? path : dirname(path),
+      [false, true].flatMap((isVm) =>
+        partsInCycles(
+          sourcesIn(files).filter(({ path }) => isInVm(path) === isVm),
+          (path) =>
+            dirname(path) in LAYERS || /^(src|vm)$/.test(basename(dirname(path))) ? path : dirname(path),
+        ),
       ),
     refuses: [
       {
@@ -144,6 +144,11 @@ export const LAYOUT_RULES: readonly Rule[] = [
   },
 ];
 
+/** The package or the tool that a file belongs to. */
+function ownerOf(path: string): string {
+  return path.split('/', 2).join('/');
+}
+
 function filesIn(files: readonly File[], folder: string): File[] {
   return files.filter(({ path }) => path.startsWith(`${folder}/`) && /\.tsx?$/.test(path));
 }
@@ -153,7 +158,8 @@ function layerBreaches(files: readonly File[], folder: string, layers: readonly 
   const topOf = (path: string): string => relative(folder, path).split('/')[0] ?? '';
   const layered = filesIn(files, folder).filter(({ path }) => dirname(path) !== folder);
   const isUpward = (other: string, { path }: File): boolean =>
-    ENTRIES.includes(topOf(other)) || layers.indexOf(topOf(other)) > layers.indexOf(topOf(path));
+    ENTRIES.includes(topOf(other)) ||
+    (topOf(other) !== 'vm' && layers.indexOf(topOf(other)) > layers.indexOf(topOf(path)));
   const tops = layered.map(({ path }) => topOf(path));
   return [...mismatches(layers, tops), ...importsThat(layered, isUpward, importedFiles)];
 }
@@ -165,5 +171,8 @@ function testsWithoutSource(files: readonly File[]): string[] {
     test.replace(/\..*/, '').replace(/\/test\/(simulation\/)?/, (_, own) => `/${own ?? 'src/'}`);
   return files
     .map(({ path }) => path)
-    .filter((path) => /^packages\/[^/]+\/test\/.*\.test\.ts$/.test(path) && !sources.has(sourceOf(path)));
+    .filter(
+      (path) =>
+        /^(packages|integrations)\/[^/]+\/test\/.*\.test\.ts$/.test(path) && !sources.has(sourceOf(path)),
+    );
 }

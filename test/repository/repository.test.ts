@@ -11,6 +11,7 @@ import { LAYOUT_RULES } from './layout-rules.ts';
 import { PACKAGE_RULES } from './package-rules.ts';
 import { filesOf, type Rule, readFiles, sourcesIn, testsIn } from './rule.ts';
 import { SOUND } from './sound-repository.ts';
+import { VM_BOUNDARY } from './vm-boundary.ts';
 
 // Rules for the whole repository that no other tool checks. The same function checks the repository and the examples of a
 // rule, so a rule that finds nothing any more fails.
@@ -24,7 +25,14 @@ test('the sources, the tests and the documents are found', () => {
   expect(files.map(({ path }) => path)).toContain('docs/README.md');
 });
 
-for (const rule of [...PACKAGE_RULES, ...LAYOUT_RULES, ...SOURCE_RULES, ...TEST_RULES, LINK_RULE]) {
+for (const rule of [
+  ...PACKAGE_RULES,
+  ...LAYOUT_RULES,
+  VM_BOUNDARY,
+  ...SOURCE_RULES,
+  ...TEST_RULES,
+  LINK_RULE,
+]) {
   describe(rule.name, () => {
     test('holds', () => {
       expect(rule.breaches(files).toSorted()).toEqual(rule.exceptions?.toSorted() ?? []);

@@ -65,14 +65,16 @@ export function readFiles(root: string, folder = root): File[] {
   });
 }
 
-/** The sources of one package, or of all. */
+/** The TypeScript sources of one package or tool, or of all. */
 export function sourcesIn(files: readonly File[], name = '[^/]+'): File[] {
-  const pattern = new RegExp(String.raw`^packages/${name}/src/.*\.(?:ts|tsx|mts|js|mjs)$`);
+  const pattern = new RegExp(String.raw`^(?:packages|integrations)/${name}/src/.*\.(?:ts|tsx|mts|js|mjs)$`);
   return files.filter(({ path }) => pattern.test(path));
 }
 
 export function testsIn(files: readonly File[]): File[] {
-  return files.filter(({ path }) => /^(?:packages\/[^/]+\/)?test\/.*\.(?:ts|tsx|mjs)$/.test(path));
+  return files.filter(({ path }) =>
+    /^(?:(?:packages|integrations)\/[^/]+\/)?test\/.*\.(?:ts|tsx|mjs)$/.test(path),
+  );
 }
 
 /** Returns `path: text` for each match. */

@@ -31,6 +31,8 @@ export const SOUND: Texts = {
   'packages/kv-store/test/support/fixtures.ts': '',
   'packages/cluster-api/src/internal.ts': "export { SETTINGS } from './config/one.ts';",
   'integrations/metadctl/src/program.ts':
-    "import '../../common/one.ts';\nimport '../../server/for-tools.ts';\nimport '../shared/one.ts';",
+    "import '@metad/cluster-api/internal';\nimport '../../operator-shared/src/one.ts';",
+  'packages/metad-api/src/vm/hosts/one.ts':
+    "import '@metad/kv-store/internal/vm';\nimport '../../core/view/one.ts';",
   'test/open.test.ts': "expect(open).not.toThrow();\nexpect(close).toThrow('closed');",
 };

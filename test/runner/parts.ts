@@ -11,11 +11,8 @@ export type Parts = ReadonlyMap<string, readonly string[]>;
 
 type Patterns = Readonly<Record<string, readonly string[]>>;
 
-/** The folders whose subfolders have their own tests: the packages, and the operator's tools. */
-const OWNERS = '{packages,integrations}';
-
-/** The tests that lie beside their sources. */
-export const UNIT_TESTS = `${OWNERS}/*/test/**/*`;
+/** The tests that lie beside their sources: those of the packages, and of the operator's tools. */
+export const UNIT_TESTS = '{packages,integrations}/*/test/**/*';
 
 /** The unit tests that take about two seconds of processor time or more, and folders with many such tests. */
 export const SLOW_IN_PACKAGES = [
@@ -30,7 +27,7 @@ export const SLOW_IN_PACKAGES = [
   'kv-store/test/{data-directory,restore,store.crash-points,store.durability,store.kill,store.repair,store}',
   'kv-store/test/apply/checksums/row-checksums',
   'kv-store/test/apply/command-applier',
-  'kv-store/test/apply/hosts/registration',
+  'kv-store/test/vm/registry/registration',
   'kv-store/test/apply/leases/*',
   'kv-store/test/apply/settings/rejoin-records',
   'kv-store/test/apply/tables/table-layout',
@@ -65,10 +62,11 @@ export const SLOW_IN_PACKAGES = [
   'metad-api/test/vm/profiles/*',
   'metad-api/test/vm/ranges/*',
   'metad-api/test/extensions/search/*',
-  'metadctl/test/access/cert',
   'raft-core/test/raft.cost',
   'raft-core/test/simulation/linearizability',
-].map((pattern) => `${OWNERS}/${pattern}.test.ts`);
+]
+  .map((pattern) => `packages/${pattern}.test.ts`)
+  .concat('integrations/metadctl/test/{access/cert,**/*.model}.test.ts');
 
 /** What `npm test` runs besides the packages' tests. Each file is named, so that no new one joins unnoticed. */
 const NAMED_IN_MAIN = [

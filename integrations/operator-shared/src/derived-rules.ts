@@ -4,8 +4,7 @@
 // rule is considered derived if it comes after the rule that it can be derived from. In a rule, `mode` 1 allows and 0
 // forbids.
 
-import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
-import { segmentsOf } from '@metad/kv-store/internal/path';
+import { ALLOW, FORBID, segmentsOf } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
 import { overruledPart } from '@metad/metad-api/internal/access';
 

@@ -1,5 +1,4 @@
-import { ALLOW } from '@metad/kv-store/internal/host-model';
-import { isAtOrBelow } from '@metad/kv-store/internal/path';
+import { ALLOW, isAtOrBelow } from '@metad/kv-store/internal/portable';
 import type { ExplainedLeaf, Refusal } from '@metad/metad-api/client';
 import { type Grant, targetsOf } from './grant.ts';
 import { printable, ruleText } from './text.ts';

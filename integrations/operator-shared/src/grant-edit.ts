@@ -1,5 +1,4 @@
-import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
-import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
+import { ALLOW, canonicalPath, FORBID, isAtOrBelow } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
 import { withDerivedRules, withoutDerivedRules } from './derived-rules.ts';
 import { type Grant, type Target, targetsOf } from './grant.ts';

@@ -1,9 +1,9 @@
 import {
   hasLayers,
   targetsOf as layersOf,
-  nextGrant,
   type Grant as StoredGrant,
-} from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/portable';
+import { nextGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { AccessRule, Grant as GrantDocument, ManagedHost, Mapping } from '@metad/metad-api/client';
 import { type Difference, differencesBetween } from './differences.ts';
 

@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { isAtOrBelow, joinPath, parentOf, ROOT } from '@metad/kv-store/internal/portable';
 import {
   type BatchCondition,
   type CredentialScopes,

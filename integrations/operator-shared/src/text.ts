@@ -1,4 +1,4 @@
-import { ALLOW } from '@metad/kv-store/internal/host-model';
+import { ALLOW } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
 
 /** Replaces characters that could change the terminal or break the line. */

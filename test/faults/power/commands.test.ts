@@ -4,7 +4,7 @@ import { globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
+import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal/vm';
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildAgent, missingGo } from '../../harness/agent.ts';

@@ -1,4 +1,4 @@
-import { parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { parentOf, ROOT } from '@metad/kv-store/internal/portable';
 import type { BatchOperation, MetadManageClient } from '@metad/metad-api/client';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { Leaves } from '../../../operator-shared/src/files/leaves.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath, hasDotName, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
+import { canonicalPath, hasDotName, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/portable';
 import { useState } from 'preact/hooks';
 import { findUncovered } from '../../../operator-shared/src/hidden-values.ts';
 import { plural } from '../../../operator-shared/src/text.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
+import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/portable';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { plural } from '../../../operator-shared/src/text.ts';

@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, segmentsOf } from '@metad/kv-store/internal/path';
+import { isAtOrBelow, joinPath, segmentsOf } from '@metad/kv-store/internal/portable';
 
 /** The number of names that the node returns for one request. */
 export const PAGE_NAMES = 1000;

@@ -1,4 +1,4 @@
-import { isAtOrBelow, parentOf } from '@metad/kv-store/internal/path';
+import { isAtOrBelow, parentOf } from '@metad/kv-store/internal/portable';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { branchesAbove } from '../../../operator-shared/src/files/tree.ts';
 import { Icon } from '../parts/icon.tsx';

@@ -1,5 +1,5 @@
 import type { FleetCounts, FleetStates, StateFilter } from '@metad/metad-api/client';
-import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
+import { STATE_FILTERS } from '@metad/metad-api/internal/vm/host-order';
 import { useState } from 'preact/hooks';
 import type { Finding } from '../../../operator-shared/src/health.ts';
 import { plural } from '../../../operator-shared/src/text.ts';

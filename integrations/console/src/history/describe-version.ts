@@ -1,5 +1,5 @@
-import { fileOwnerOf } from '@metad/kv-store/internal/host-model';
-import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/portable';
+import { fileOwnerOf } from '@metad/kv-store/internal/vm/host-model';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
 import { describeChangedBranches, recordDifferences } from '../../../operator-shared/src/differences.ts';
 import { plural } from '../../../operator-shared/src/text.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store/internal/path';
+import { canonicalPath } from '@metad/kv-store/internal/portable';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useMemo, useState } from 'preact/hooks';
 import { hasInheritedTime } from '../../../operator-shared/src/history-time.ts';

@@ -1,5 +1,10 @@
-import { allAddressesOf, dataPathOf, fileOwnerOf, profilePathOf } from '@metad/kv-store/internal/host-model';
-import { canonicalPath, ROOT } from '@metad/kv-store/internal/path';
+import { canonicalPath, ROOT } from '@metad/kv-store/internal/portable';
+import {
+  allAddressesOf,
+  dataPathOf,
+  fileOwnerOf,
+  profilePathOf,
+} from '@metad/kv-store/internal/vm/host-model';
 import type {
   CredentialScopes,
   HistoryEntry,

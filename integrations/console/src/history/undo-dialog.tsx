@@ -1,4 +1,4 @@
-import { ROOT } from '@metad/kv-store/internal/path';
+import { ROOT } from '@metad/kv-store/internal/portable';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { describeChangedBranches } from '../../../operator-shared/src/differences.ts';

@@ -1,4 +1,4 @@
-import { fileOwnerOf } from '@metad/kv-store/internal/host-model';
+import { fileOwnerOf } from '@metad/kv-store/internal/vm/host-model';
 import type {
   BootFile,
   HistoryEntry,

@@ -1,6 +1,6 @@
-import { allNetworksOf } from '@metad/kv-store/internal/host-model';
+import { allNetworksOf } from '@metad/kv-store/internal/vm/host-model';
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
-import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
+import { orderOf, sortKeyOf } from '@metad/metad-api/internal/vm/host-order';
 import { vmNameOf } from '../../../operator-shared/src/hosts/conditions.ts';
 import { csvLine } from '../../../operator-shared/src/spreadsheet-cells.ts';
 import { explainGuestStatus } from '../delivery/states.ts';

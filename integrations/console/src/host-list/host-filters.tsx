@@ -1,4 +1,4 @@
-import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
+import { STATE_FILTERS } from '@metad/metad-api/internal/vm/host-order';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { plural } from '../../../operator-shared/src/text.ts';
 import { SearchBox, Select } from '../parts/controls.tsx';

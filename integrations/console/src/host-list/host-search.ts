@@ -1,4 +1,5 @@
-import { allAddressesOf, canonicalMac } from '@metad/kv-store/internal/host-model';
+import { canonicalMac } from '@metad/kv-store/internal/portable';
+import { allAddressesOf } from '@metad/kv-store/internal/vm/host-model';
 import type { MetadManageClient, RosterHost, RosterOptions, RosterPage } from '@metad/metad-api/client';
 import type { HostFilter } from '../state/route.ts';
 import { isKind } from '../state/session.ts';

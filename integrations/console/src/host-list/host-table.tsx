@@ -1,4 +1,4 @@
-import { allAddressesOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf } from '@metad/kv-store/internal/vm/host-model';
 import type {
   FleetActivity,
   Grant,

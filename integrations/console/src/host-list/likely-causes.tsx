@@ -1,4 +1,5 @@
-import { allAddressesOf, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal/portable';
+import { allAddressesOf } from '@metad/kv-store/internal/vm/host-model';
 import type { HistoryEntry, ManagedNetwork, RefusalCause, RosterHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Entry } from '../history/history-list.tsx';

@@ -1,5 +1,5 @@
-import { bootPathOf } from '@metad/kv-store/internal/host-model';
-import { canonicalPath } from '@metad/kv-store/internal/path';
+import { canonicalPath } from '@metad/kv-store/internal/portable';
+import { bootPathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { type HostMemberChanges, type HostMembers, mapMembers } from '@metad/metad-api/internal/host-members';
 import { grantDifferences, grantOf, NO_GRANT } from '../../../operator-shared/src/grant.ts';

@@ -1,4 +1,9 @@
-import { bootPathOf, JOINED_FILES, profileNameOf, profilePathOf } from '@metad/kv-store/internal/host-model';
+import {
+  bootPathOf,
+  JOINED_FILES,
+  profileNameOf,
+  profilePathOf,
+} from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { readStoredFile } from '../../../operator-shared/src/hosts/stored-files.ts';

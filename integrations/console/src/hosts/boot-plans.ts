@@ -1,4 +1,4 @@
-import { JOINED_FILES, profileNameOf } from '@metad/kv-store/internal/host-model';
+import { JOINED_FILES, profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../../operator-shared/src/differences.ts';
 import { type BootChange, planChange } from '../../../operator-shared/src/hosts/host-changes.ts';

@@ -1,5 +1,5 @@
-import { ALLOW, dataPathOf, FORBID } from '@metad/kv-store/internal/host-model';
-import { canonicalPath, isAtOrBelow, segmentsOf } from '@metad/kv-store/internal/path';
+import { ALLOW, canonicalPath, FORBID, isAtOrBelow, segmentsOf } from '@metad/kv-store/internal/portable';
+import { dataPathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { AccessRule } from '@metad/metad-api/client';
 import { withDerivedRules, withoutDerivedRules } from '../../../operator-shared/src/derived-rules.ts';
 import type { Grant } from '../../../operator-shared/src/grant.ts';

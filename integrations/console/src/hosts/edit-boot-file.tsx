@@ -1,4 +1,4 @@
-import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
 import { describeOwner, MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';

@@ -1,4 +1,4 @@
-import { allAddressesOf, dataPathOf, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, dataPathOf, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { grantOf } from '../../../operator-shared/src/grant.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
+import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/portable';
 import type { ExplainedLeaf, Explanation, Refusal } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';

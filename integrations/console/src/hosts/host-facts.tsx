@@ -1,4 +1,4 @@
-import { allNetworksOf } from '@metad/kv-store/internal/host-model';
+import { allNetworksOf } from '@metad/kv-store/internal/vm/host-model';
 import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import type { Grant } from '../../../operator-shared/src/grant.ts';

@@ -1,4 +1,4 @@
-import { allAddressesOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf } from '@metad/kv-store/internal/vm/host-model';
 import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';

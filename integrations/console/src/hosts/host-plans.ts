@@ -1,11 +1,11 @@
+import { networkNameOf } from '@metad/kv-store/internal/portable';
 import {
   allAddressesOf,
   dataPathOf,
   defaultGrant,
   MAX_HOST_ADDRESSES,
   MAX_HOST_PROFILES,
-  networkNameOf,
-} from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedHost, ManagedRange } from '@metad/metad-api/client';
 import type { HostMemberChanges } from '@metad/metad-api/internal/host-members';
 import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../../operator-shared/src/grant.ts';

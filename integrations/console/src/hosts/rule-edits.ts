@@ -1,5 +1,4 @@
-import { ALLOW } from '@metad/kv-store/internal/host-model';
-import { hasDotName, isAtOrBelow } from '@metad/kv-store/internal/path';
+import { ALLOW, hasDotName, isAtOrBelow } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
 import { withDerivedRules, withoutDerivedRules } from '../../../operator-shared/src/derived-rules.ts';
 import { type Grant, targetsOf } from '../../../operator-shared/src/grant.ts';

@@ -1,5 +1,4 @@
-import { ALLOW } from '@metad/kv-store/internal/host-model';
-import { canonicalPath } from '@metad/kv-store/internal/path';
+import { ALLOW, canonicalPath } from '@metad/kv-store/internal/portable';
 import type { AccessRule, ManagedHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';

@@ -1,4 +1,4 @@
-import { profileNameOf } from '@metad/kv-store/internal/host-model';
+import { profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 
 /** The largest boot file that the console edits. This is a node's default limit, if each character is one byte. */
 export const MAX_FILE_CHARACTERS = 1024 * 1024;

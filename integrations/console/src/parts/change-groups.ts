@@ -1,4 +1,4 @@
-import { fileOwnerOf, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { fileOwnerOf, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { Change, RecordChange } from '@metad/metad-api/client';
 import { type Difference, signOf } from '../../../operator-shared/src/differences.ts';
 import { addressesOf } from '../../../operator-shared/src/previews.ts';

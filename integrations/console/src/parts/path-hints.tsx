@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store/internal/path';
+import { canonicalPath } from '@metad/kv-store/internal/portable';
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { mayAccess, pathsOf } from '../state/scopes.ts';

@@ -1,4 +1,4 @@
-import { canonicalPath } from '@metad/kv-store/internal/path';
+import { canonicalPath } from '@metad/kv-store/internal/portable';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { conditionLabel, vmNameOf } from '../../../operator-shared/src/hosts/conditions.ts';
 import { ago, plural, printable } from '../../../operator-shared/src/text.ts';

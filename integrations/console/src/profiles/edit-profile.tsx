@@ -1,4 +1,4 @@
-import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import { PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
 import { type ProfileDraft, planDraft } from '../hosts/profile-plans.ts';

@@ -1,4 +1,4 @@
-import { profilePathOf } from '@metad/kv-store/internal/host-model';
+import { profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import {

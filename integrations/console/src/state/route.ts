@@ -1,7 +1,7 @@
-import { profileNameOf } from '@metad/kv-store/internal/host-model';
-import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
+import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/portable';
+import { profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 import type { RosterSort, StateFilter } from '@metad/metad-api/client';
-import { HOST_LIST_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
+import { HOST_LIST_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/vm/host-order';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The console's routes: `LINKS` builds the link to each page, and `routeOf` parses it. The route is in the URL's

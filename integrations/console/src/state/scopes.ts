@@ -1,5 +1,5 @@
-import { bootPathOf, fileOwnerOf, profileNameOf } from '@metad/kv-store/internal/host-model';
-import { isAtOrBelow, ROOT } from '@metad/kv-store/internal/path';
+import { isAtOrBelow, ROOT } from '@metad/kv-store/internal/portable';
+import { bootPathOf, fileOwnerOf, profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 import type { CredentialScopes, HistoryEntry, ManagedHost } from '@metad/metad-api/client';
 
 // Checks of the scopes of the token with which the user has signed in. They decide only which pages and buttons the

@@ -1,4 +1,5 @@
-import { dataPathOf, isAtOrBelow } from '@metad/kv-store/internal';
+import { isAtOrBelow } from '@metad/kv-store/internal';
+import { dataPathOf } from '@metad/kv-store/internal/vm';
 import type { ErasePreview } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { isInvited, listNodes, type Member } from '../../../operator-shared/src/cluster-view.ts';

@@ -1,4 +1,5 @@
-import { isAtOrBelow, parentOf, profilePathOf, ROOT } from '@metad/kv-store/internal';
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
+import { profilePathOf } from '@metad/kv-store/internal/vm';
 import type {
   ManagedHost,
   ManagedNetwork,

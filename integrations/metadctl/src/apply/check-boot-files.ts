@@ -1,5 +1,6 @@
-import { profileNameOf } from '@metad/kv-store/internal/host-model';
-import { bootWarningsByFile, finish, readMetaData } from '@metad/metad-api/internal';
+import { profileNameOf } from '@metad/kv-store/internal/vm/host-model';
+import { finish } from '@metad/metad-api/internal';
+import { bootWarningsByFile, readMetaData } from '@metad/metad-api/internal/vm';
 import { bootFolderOf, type DesiredState } from '../desired-state/desired-state.ts';
 import type { Plan } from './plan.ts';
 

@@ -1,4 +1,5 @@
-import { allNetworksOf, dataPathOf, isAtOrBelow, mayBeEnrolledName } from '@metad/kv-store/internal';
+import { isAtOrBelow } from '@metad/kv-store/internal';
+import { allNetworksOf, dataPathOf, mayBeEnrolledName } from '@metad/kv-store/internal/vm';
 import { plural, printable } from '../../../operator-shared/src/text.ts';
 import { isForbidden, matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';

@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
 import { segmentsOf } from '@metad/kv-store/internal';
+import { ALLOW } from '@metad/kv-store/internal/portable';
 import {
-  ALLOW,
   addressMembers,
   allAddressesOf,
   BOOT_FILES,
   profilePathOf,
-} from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/vm/host-model';
 import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/client';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { treeOf } from '../../../operator-shared/src/files/tree.ts';

@@ -9,7 +9,7 @@ import {
   syncFileAsync,
   writeDurably,
 } from '@metad/kv-store/internal';
-import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/vm/host-model';
 import { parseTree } from '../../../operator-shared/src/files/parse-tree.ts';
 import { plural, printable } from '../../../operator-shared/src/text.ts';
 import { matcherOf } from '../data/selection.ts';

@@ -1,13 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  allAddressesOf,
-  allNetworksOf,
-  byKind,
-  defaultGrant,
-  FORBID,
-  isMacClient,
-  networkNameOf,
-} from '@metad/kv-store/internal/host-model';
+import { FORBID, isMacClient, networkNameOf } from '@metad/kv-store/internal/portable';
+import { allAddressesOf, allNetworksOf, byKind, defaultGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
 import { mapMembers } from '@metad/metad-api/internal/host-members';

@@ -1,5 +1,5 @@
 import { isAtOrBelow } from '@metad/kv-store/internal';
-import { PROFILES, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { PROFILES, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { NetworkSettings } from '@metad/metad-api/client';
 import { enrollmentProfilesOf } from '../../../operator-shared/src/hosts/held-networks.ts';
 import { planProfile } from '../../../operator-shared/src/hosts/profile-changes.ts';

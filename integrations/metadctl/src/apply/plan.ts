@@ -1,4 +1,5 @@
-import { dataPathOf, isMacClient, networkNameOf, profileNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { dataPathOf, profileNameOf } from '@metad/kv-store/internal/vm';
 import type {
   BatchCondition,
   ManagedNetwork,

@@ -1,5 +1,5 @@
 import { isAtOrBelow, markHandled } from '@metad/kv-store/internal';
-import { profileNameOf } from '@metad/kv-store/internal/host-model';
+import { profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../../operator-shared/src/differences.ts';
 import {

@@ -1,9 +1,5 @@
-import {
-  findDifferences,
-  INDEX_KINDS,
-  type StateDifference,
-  type StateDifferences,
-} from '@metad/kv-store/internal';
+import { findDifferences, type StateDifference, type StateDifferences } from '@metad/kv-store/internal';
+import { INDEX_KINDS } from '@metad/kv-store/internal/vm';
 import { plural, printable } from '../../../operator-shared/src/text.ts';
 
 /** Maximum number of differences that are listed for two files. */

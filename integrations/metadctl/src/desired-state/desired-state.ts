@@ -1,5 +1,5 @@
 import { parentOf } from '@metad/kv-store/internal';
-import { profilePathOf } from '@metad/kv-store/internal/host-model';
+import { profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile, NetworkSettings } from '@metad/metad-api/client';
 import { Leaves } from '../../../operator-shared/src/files/leaves.ts';
 import type { Grant } from '../../../operator-shared/src/grant.ts';

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { readUserBytes, readUserText } from '@metad/cluster-api/internal';
 import { FileError } from '@metad/cluster-api/internal/file-error';
-import { BOOT_FILES, profileNameOf } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { parseTree } from '../../../operator-shared/src/files/parse-tree.ts';
 import { bootFileNamed } from '../framework/boot-files.ts';

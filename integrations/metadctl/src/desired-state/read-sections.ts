@@ -1,13 +1,7 @@
 import { FileError } from '@metad/cluster-api/internal/file-error';
 import { ROOT } from '@metad/kv-store/internal';
-import {
-  ALLOW,
-  BOOT_FILES,
-  dataPathOf,
-  FORBID,
-  isMacClient,
-  profilePathOf,
-} from '@metad/kv-store/internal/host-model';
+import { ALLOW, FORBID, isMacClient } from '@metad/kv-store/internal/portable';
+import { BOOT_FILES, dataPathOf, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
 import { clientInAnySpelling } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';

@@ -1,5 +1,6 @@
 import { FileError } from '@metad/cluster-api/internal/file-error';
-import { byKind, dataPathOf, MAX_HOST_ADDRESSES, ROOT } from '@metad/kv-store/internal';
+import { ROOT } from '@metad/kv-store/internal';
+import { byKind, dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal/vm';
 import { canonicalIpClient } from '@metad/metad-api/internal';
 import { unescapeFormula } from '../../../operator-shared/src/spreadsheet-cells.ts';
 import {

@@ -1,7 +1,7 @@
-import { SESSION_MODES } from '@metad/kv-store/internal';
-import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import { SESSION_MODES } from '@metad/kv-store/internal/vm';
+import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import type { HostIdentity, ManagedHost, ManagedProfile, ManagedRange } from '@metad/metad-api/client';
-import { HOST_IDENTITY, MEMBER_SCHEMAS, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
+import { NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import {
   type HostMemberChanges,
   type HostMembers,
@@ -14,6 +14,7 @@ import {
   MAX_PROXIES,
   NETWORK_SETTINGS,
 } from '@metad/metad-api/internal/network-settings';
+import { HOST_IDENTITY, MEMBER_SCHEMAS } from '@metad/metad-api/internal/vm';
 import { z } from 'zod';
 
 // The schemas of the settings that `export` writes and `apply` reads. A new field in the API's type of a host or a

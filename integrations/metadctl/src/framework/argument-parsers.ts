@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
-import { canonicalPath, hasDotName } from '@metad/kv-store/internal/path';
+import { canonicalPath, hasDotName } from '@metad/kv-store/internal/portable';
+import { HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { clientInAnySpelling, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { printable } from '../../../operator-shared/src/text.ts';

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { readUserBytes, reasonOf, unlessFailed } from '@metad/cluster-api/internal';
-import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile } from '@metad/metad-api/client';
-import { readMetaData } from '@metad/metad-api/internal';
+import { readMetaData } from '@metad/metad-api/internal/vm';
 import { CommandError, usageError } from './command-error.ts';
 
 // Reads the boot files, such as user-data, that `--cloud-init` or a cell of a table names.

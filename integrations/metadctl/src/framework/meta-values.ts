@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { escapeCharacter, readMetaData } from '@metad/metad-api/internal';
+import { escapeCharacter } from '@metad/metad-api/internal';
+import { readMetaData } from '@metad/metad-api/internal/vm';
 import { InvalidArgumentError } from 'commander';
 import { isMap, isScalar, parseDocument } from 'yaml';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';

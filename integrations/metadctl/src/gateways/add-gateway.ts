@@ -2,7 +2,7 @@ import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readUserText, reasonOf } from '@metad/cluster-api/internal';
 import { removeDurably, writeDurably } from '@metad/kv-store/internal';
-import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal/portable';
 import type { ManagedGatewayKey } from '@metad/metad-api/client';
 import { load } from 'js-yaml';
 import { z } from 'zod';

@@ -1,7 +1,7 @@
-import { profilePathOf, winningFiles } from '@metad/kv-store/internal/host-model';
+import { profilePathOf, winningFiles } from '@metad/kv-store/internal/vm/host-model';
 import type { AccessRule, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
-import { readMetaData } from '@metad/metad-api/internal';
 import { Access } from '@metad/metad-api/internal/access';
+import { readMetaData } from '@metad/metad-api/internal/vm';
 import { differencesBetween } from '../../../operator-shared/src/differences.ts';
 import { readStoredFiles, type StoredFiles } from '../../../operator-shared/src/hosts/stored-files.ts';
 import { statusOf } from '../framework/command-error.ts';

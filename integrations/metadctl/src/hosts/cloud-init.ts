@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { dataPathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { BatchPatch, BootFile, ManagedHost } from '@metad/metad-api/client';
 import { bootFileSubject, differencesBetween } from '../../../operator-shared/src/differences.ts';
 import type { Grant } from '../../../operator-shared/src/grant.ts';

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import { isMacClient } from '@metad/kv-store/internal';
-import { joinPath } from '@metad/kv-store/internal/path';
+import { joinPath } from '@metad/kv-store/internal/portable';
 import type { ExplainedBranch, Explanation, Refusal } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';

@@ -1,4 +1,5 @@
-import { defaultGrant, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal/portable';
+import { defaultGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { Command } from 'commander';
 import { fromStored, type Grant, grantForNewAddress, isEmpty } from '../../../operator-shared/src/grant.ts';
 import { editGrant } from '../../../operator-shared/src/grant-edit.ts';

@@ -1,5 +1,6 @@
-import { byKind, MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
-import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { byKind, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal/vm';
+import { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
 import { type Command, InvalidArgumentError, Option } from 'commander';

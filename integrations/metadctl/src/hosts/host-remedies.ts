@@ -1,5 +1,5 @@
 import { isMacClient } from '@metad/kv-store/internal';
-import { UUID } from '@metad/metad-api/internal';
+import { UUID } from '@metad/metad-api/internal/vm';
 import { type Command, InvalidArgumentError } from 'commander';
 import { recordDifferences } from '../../../operator-shared/src/differences.ts';
 import { printable } from '../../../operator-shared/src/text.ts';

@@ -1,4 +1,4 @@
-import { dataPathOf } from '@metad/kv-store/internal';
+import { dataPathOf } from '@metad/kv-store/internal/vm';
 import type { Command } from 'commander';
 import { dataDifference } from '../../../operator-shared/src/differences.ts';
 import { grantOf } from '../../../operator-shared/src/grant.ts';

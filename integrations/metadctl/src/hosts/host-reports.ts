@@ -1,5 +1,6 @@
 import { formatMs } from '@metad/cluster-api/internal';
-import { allAddressesOf, DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { allAddressesOf } from '@metad/kv-store/internal/vm';
 import type { HostReport } from '@metad/metad-api/client';
 import { addressOf, canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';

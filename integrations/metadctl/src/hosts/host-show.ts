@@ -1,7 +1,7 @@
-import { allNetworksOf } from '@metad/kv-store/internal';
+import { allNetworksOf } from '@metad/kv-store/internal/vm';
 import type { HostVm, ManagedHost } from '@metad/metad-api/client';
-import { guestNameOf } from '@metad/metad-api/internal';
 import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
+import { guestNameOf } from '@metad/metad-api/internal/vm';
 import type { Command } from 'commander';
 import { enrolledText } from '../../../operator-shared/src/differences.ts';
 import { type Grant, releasedGrantsOf } from '../../../operator-shared/src/grant.ts';

@@ -1,6 +1,7 @@
-import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal/vm';
 import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-api/client';
-import { keyLeadTimeMs, readDuration } from '@metad/metad-api/internal';
+import { readDuration } from '@metad/metad-api/internal';
+import { keyLeadTimeMs } from '@metad/metad-api/internal/vm';
 import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { notFound, usageError } from '../framework/command-error.ts';

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readUserText, reasonOf } from '@metad/cluster-api/internal';
-import { createDirectory, SIGNING_ALGORITHMS, writeDurably } from '@metad/kv-store/internal';
+import { createDirectory, writeDurably } from '@metad/kv-store/internal';
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal/vm';
 import type { Discovery } from '@metad/metad-api/client';
-import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
+import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal/vm';
 import type { Command } from 'commander';
 import type { errors as JoseErrors, JWTVerifyOptions } from 'jose';
 import { printable } from '../../../operator-shared/src/text.ts';

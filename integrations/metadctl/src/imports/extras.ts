@@ -1,5 +1,5 @@
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
-import { allAddressesOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf } from '@metad/kv-store/internal/vm/host-model';
 import { readActualState } from '../apply/actual-state.ts';
 import { possiblyEnrolledOwner } from '../apply/enrolled-data.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { canonicalPath, DEFAULT_NETWORK, ROOT, segmentsOf } from '@metad/kv-store/internal';
-import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
+import { ALLOW, FORBID } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
 import {
   canonicalIpClient,

@@ -1,4 +1,4 @@
-import { BOOT_FILES, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile, ManagedProfile } from '@metad/metad-api/client';
 import { Command, Option } from 'commander';
 import type { Parsed } from '../../../operator-shared/src/files/tree.ts';

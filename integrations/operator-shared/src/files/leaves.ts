@@ -1,5 +1,5 @@
 import { FileError } from '@metad/cluster-api/internal/file-error';
-import { canonicalPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { canonicalPath, parentOf, ROOT } from '@metad/kv-store/internal/portable';
 import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
 
 /** Each value's path repeats all keys above it, so long keys multiply the memory. A node allows far shorter paths. */

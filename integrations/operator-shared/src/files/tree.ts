@@ -1,4 +1,4 @@
-import { joinPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { joinPath, parentOf, ROOT } from '@metad/kv-store/internal/portable';
 
 /** The content of a JSON or YAML file. Every scalar is text, exactly as it was written: `1.10` stays `1.10`. */
 export type Tree = string | readonly Tree[] | TreeMap;

@@ -1,4 +1,4 @@
-import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal/portable';
 import type { ManagedNetwork, MetadError, MetadManageClient, NetworkSettings } from '@metad/metad-api/client';
 import { plural, printable } from '../text.ts';
 

@@ -1,4 +1,5 @@
-import { byKind, defaultGrant, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal/portable';
+import { byKind, defaultGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { BatchOperation, BatchPatch, BootFile, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type HostMembers, membersOf } from '@metad/metad-api/internal/host-members';
 import { type Difference, recordDifferences } from '../differences.ts';

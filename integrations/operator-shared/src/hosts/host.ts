@@ -1,4 +1,5 @@
-import { allAddressesOf, hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf } from '@metad/kv-store/internal/portable';
+import { allAddressesOf, hostNamedBy } from '@metad/kv-store/internal/vm/host-model';
 import type { BatchCondition, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { type Grant, grantOf, isEmpty, isSame, NO_GRANT } from '../grant.ts';
 

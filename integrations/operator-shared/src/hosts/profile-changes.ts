@@ -1,4 +1,4 @@
-import { PROFILE_KEY, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { PROFILE_KEY, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { recordDifferences } from '../differences.ts';
 import type { Grant } from '../grant.ts';

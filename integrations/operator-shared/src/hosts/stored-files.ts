@@ -1,4 +1,4 @@
-import { profileNameOf } from '@metad/kv-store/internal/host-model';
+import { profileNameOf } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile, MetadManageClient } from '@metad/metad-api/client';
 
 export type StoredFiles = ReadonlyMap<BootFile, Uint8Array>;

@@ -1,4 +1,4 @@
-import { HOST_NAME } from '@metad/kv-store/internal/host-model';
+import { HOST_NAME } from '@metad/kv-store/internal/vm/host-model';
 
 /**
  * Suggests the name of a host for a VM, whose own name may be any text: `Web server (2)` becomes `Web-server-2`. Returns

@@ -1,6 +1,7 @@
 import { encodeCommand, writeOf } from '@metad/kv-store';
-import type { ReportCommand, StateView } from '@metad/kv-store/internal';
-import { isStoredReport, readReporter, type SigningRequest } from '@metad/metad-api/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import type { ReportCommand } from '@metad/kv-store/internal/vm';
+import { isStoredReport, readReporter, type SigningRequest } from '@metad/metad-api/internal/vm';
 import { EMPTY_MEMBERSHIP, type Message, type NodeId } from '@metad/raft-core';
 import { type LeaderCalls, readCommand } from '../node/calls/leader-calls.ts';
 import { refuse } from '../node/calls/problem.ts';

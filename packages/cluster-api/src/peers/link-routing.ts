@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';

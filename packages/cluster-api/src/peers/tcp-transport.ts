@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import { assert, type LogId, type NodeId, type NodeRecord, ZERO_LOG_ID } from '@metad/raft-core';
 import type { DialOutcome } from './dial.ts';
 import { type DialResult, PeerDialer } from './dialer.ts';

@@ -1,4 +1,5 @@
-import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';

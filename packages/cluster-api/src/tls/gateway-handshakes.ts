@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
-import { fingerprintOf, GATEWAY_PROTOCOL, scheduler } from '@metad/metad-api/internal';
+import { scheduler } from '@metad/metad-api/internal';
+import { fingerprintOf, GATEWAY_PROTOCOL } from '@metad/metad-api/internal/vm';
 import type { Certificate } from '../config/tls.ts';
 
 /**

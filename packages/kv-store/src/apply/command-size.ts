@@ -1,12 +1,12 @@
+import { networkAt } from '../commands/client.ts';
 import { type Command, type ContentCommand, isUndo, type WriteCommand } from '../commands/command.ts';
 import { isLeaseCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
-import { networkAt } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
-import { type ClientRows, clearsNetwork } from './hosts/client-rows.ts';
-import type { RecordEdits } from './hosts/record-edits.ts';
+import type { RecordEdits } from '../vm/registry/record-edits.ts';
 import type { LeaseEdits } from './leases/lease-edits.ts';
 import { byTable } from './operations-by-table.ts';
 import type { Preconditions } from './preconditions.ts';
+import { type ClientRows, clearsNetwork } from './tables/client-rows.ts';
 import type { Position } from './tables/position.ts';
 import type { Tree } from './tables/tree.ts';
 import type { UndoSize } from './undo/undo-size.ts';

@@ -1,8 +1,8 @@
+import type { HostEdits } from '../vm/registry/host-edits.ts';
+import { findOwnerChanges } from '../vm/registry/owner-changes.ts';
 import type { Recording } from './history/prior-values.ts';
-import type { ClientRows } from './hosts/client-rows.ts';
-import type { HostEdits } from './hosts/host-edits.ts';
-import { findOwnerChanges } from './hosts/owner-changes.ts';
 import { type ChangedRows, clientsOf, type OwnerChanges } from './tables/change.ts';
+import type { ClientRows } from './tables/client-rows.ts';
 
 /** What the operations of one write have changed. */
 export interface ContentChange extends ChangedRows {

@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
-import { isFileAtOrBelow, PROFILES, profilePathOf } from '../commands/profile.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';
+import { isFileAtOrBelow, PROFILES, profilePathOf } from '../vm/commands/profile.ts';
 import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history/history-changes.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { KeptValues } from './history/kept-values.ts';

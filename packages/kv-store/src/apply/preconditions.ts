@@ -1,16 +1,17 @@
 import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { clientAt, networkAt, networkNameOf, networkPath } from '../commands/client.ts';
 import type { ConditionKind, Precondition } from '../commands/command.ts';
 import { EXACT_CONDITIONS_LEVEL, VISIBLE_EQUALS_LEVEL } from '../commands/feature-level.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import { profilePathOf } from '../commands/profile.ts';
-import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
+import { profilePathOf } from '../vm/commands/profile.ts';
+import { dataPathOf } from '../vm/commands/registry.ts';
+import { RegistryView } from '../vm/registry/registry-view.ts';
 import { decodeNames } from './history/history-changes.ts';
-import { ClientRows } from './hosts/client-rows.ts';
-import { RegistryView } from './hosts/registry-view.ts';
 import { SettingsTable } from './settings/settings-table.ts';
+import { ClientRows } from './tables/client-rows.ts';
 import { Deletions } from './tables/deletions.ts';
 import type { Position } from './tables/position.ts';
 

@@ -2,8 +2,8 @@ import type Database from 'better-sqlite3';
 import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
 import type { ContentCommand } from '../commands/command.ts';
 import { joinPath, listMayReplace, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import type { HostConflict } from '../commands/registry.ts';
 import type { Leaf } from '../commands/state-content.ts';
+import type { HostConflict } from '../vm/commands/registry.ts';
 import type { Tree } from './tables/tree.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { IssuerCommand } from './issuer.ts';
+import type { IssuerCommand } from '../vm/commands/issuer.ts';
 import type { LeaseCommand } from './lease.ts';
 
 /** The commands that are the only operation of their write. All but those on leases need the scope `admin`. */

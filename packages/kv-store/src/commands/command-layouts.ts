@@ -1,6 +1,8 @@
 // The fields of each command, in the order in which they are stored. Never change or reorder them, because old logs are
 // replayed. A new field must be `trailing`.
 
+import { type Issuer, SIGNING_ALGORITHMS } from '../vm/commands/issuer.ts';
+import { type HostIdentity, REPORT_PARTS, SESSION_MODES } from '../vm/commands/registry.ts';
 import type { ConditionKind, Precondition } from './command.ts';
 import { COMMANDS, type CodedCommand } from './command-table.ts';
 import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL } from './feature-level.ts';
@@ -24,12 +26,11 @@ import {
   union,
   WHOLE_NUMBER,
 } from './fields.ts';
-import { type Issuer, SIGNING_ALGORITHMS } from './issuer.ts';
+import type { Grant } from './grant.ts';
 import { type LeaseId, MAX_LEASE_MS, type WriteLease } from './lease.ts';
 import { isMacClient } from './mac-address.ts';
 import type { Plain } from './message-pack.ts';
 import { ROOT } from './path.ts';
-import { type Grant, type HostIdentity, REPORT_PARTS, SESSION_MODES } from './registry.ts';
 import type { AccessMode, AccessRule, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
 

@@ -1,3 +1,4 @@
+import type { RegistryCommand } from '../vm/commands/registry.ts';
 import type { AdminCommand } from './admin.ts';
 import type { Command, ContentCommand, LeaderCommand, Operations, UndoCommand } from './command.ts';
 import {
@@ -17,7 +18,6 @@ import {
   UNDO_LEVEL,
 } from './feature-level.ts';
 import type { LeaseCommand } from './lease.ts';
-import type { RegistryCommand } from './registry.ts';
 
 /**
  * The first byte of an encoded write, by the feature level that introduced it. Stored logs have all of these formats. A

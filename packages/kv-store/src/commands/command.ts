@@ -1,6 +1,6 @@
+import type { HostConflict, RecordKind, RegistryCommand } from '../vm/commands/registry.ts';
 import type { AdminCommand } from './admin.ts';
 import type { WriteLease } from './lease.ts';
-import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
 

@@ -18,3 +18,8 @@ export interface AccessRule {
   readonly path: string;
   readonly mode: AccessMode;
 }
+
+export interface SettingsReader {
+  setting(name: string): string | undefined;
+  settings(prefix: string): readonly Setting[];
+}

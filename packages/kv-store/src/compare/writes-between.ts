@@ -7,7 +7,7 @@ import { DELETIONS_SINCE_SETTING } from '../apply/tables/deletions.ts';
 import type { Position } from '../apply/tables/position.ts';
 import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
-import { GATEWAY_FLAG_SETTING, isRecordKind } from '../commands/registry.ts';
+import { GATEWAY_FLAG_SETTING, isRecordKind } from '../vm/commands/registry.ts';
 
 /**
  * Why a row differs between two states. `write`: a write between them changed the row. `none`: no write changed the

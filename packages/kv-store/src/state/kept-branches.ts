@@ -3,9 +3,9 @@ import { asideTables } from '../apply/history/aside-tables.ts';
 import type { ChangedName } from '../apply/history/history-changes.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import { RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
+import { RECORD_KINDS, type RecordKind } from '../vm/commands/registry.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */
 export interface KeptBranch {

@@ -1,10 +1,10 @@
 import { holdsNewNames } from '../apply/history/kept-values.ts';
-import type { Registration } from '../apply/hosts/registration.ts';
 import { encodeRules } from '../apply/tables/rule-table.ts';
 import { eachOnce } from '../commands/combine-commands.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow } from '../commands/path.ts';
-import { dataPathOf, isRecordKind } from '../commands/registry.ts';
+import { dataPathOf, isRecordKind } from '../vm/commands/registry.ts';
+import type { Registration } from '../vm/registry/registration.ts';
 import type { Preview, PreviewedChange } from './preview.ts';
 import { hostAbove, type VersionEffects } from './version-effects.ts';
 

@@ -1,10 +1,10 @@
 import type Database from 'better-sqlite3';
 import type { CommandApplier } from '../apply/command-applier.ts';
-import type { AccessPrior } from '../apply/hosts/earlier-access.ts';
 import type { Position } from '../apply/tables/position.ts';
 import { type ChangeKind, isUndo, type WriteCommand } from '../commands/command.ts';
-import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
+import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../vm/commands/registry.ts';
+import type { AccessPrior } from '../vm/registry/earlier-access.ts';
 import { planPreview } from './planned-preview.ts';
 import type { Preview, PreviewedChange, PreviewOptions } from './preview.ts';
 import { StateView } from './state-view.ts';

@@ -2,23 +2,18 @@ import type Database from 'better-sqlite3';
 import { asideTables } from '../apply/history/aside-tables.ts';
 import { decodeNames, decodeValues, type PriorValue } from '../apply/history/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
-import { ClientRows } from '../apply/hosts/client-rows.ts';
-import { type AccessPrior, EarlierAccess } from '../apply/hosts/earlier-access.ts';
-import { firstGrantOf, hostsToRegister } from '../apply/hosts/registration.ts';
-import { RegistryView } from '../apply/hosts/registry-view.ts';
+import { ClientRows } from '../apply/tables/client-rows.ts';
+import { clientAt, networkNameOf } from '../commands/client.ts';
 import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
-import { type HostGrants, hostNamedBy, hostShownBy } from '../commands/host-model.ts';
+import type { Grant } from '../commands/grant.ts';
 import { rangeBelow, segmentsOf } from '../commands/path.ts';
-import {
-  clientAt,
-  dataPathOf,
-  type Grant,
-  type HostRecord,
-  networkNameOf,
-  type PutHost,
-} from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
+import { type HostGrants, hostNamedBy, hostShownBy } from '../vm/commands/host-model.ts';
+import { dataPathOf, type HostRecord, type PutHost } from '../vm/commands/registry.ts';
+import { type AccessPrior, EarlierAccess } from '../vm/registry/earlier-access.ts';
+import { firstGrantOf, hostsToRegister } from '../vm/registry/registration.ts';
+import { RegistryView } from '../vm/registry/registry-view.ts';
 
 /** Everything that decides what the guests of a host see, and who they are. */
 export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant' | 'networks' | 'profiles'> {

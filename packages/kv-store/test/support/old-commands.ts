@@ -1,3 +1,4 @@
+import { clientAt } from '../../src/commands/client.ts';
 import type { Command, Operations, Precondition, WriteCommand } from '../../src/commands/command.ts';
 import { encodeCommand } from '../../src/commands/command-codec.ts';
 import {
@@ -17,9 +18,10 @@ import {
   REATTACH_LEVEL,
   UNDO_LEVEL,
 } from '../../src/commands/feature-level.ts';
+import { hasLayers } from '../../src/commands/grant.ts';
 import { isMacClient } from '../../src/commands/mac-address.ts';
-import { namesProfile } from '../../src/commands/profile.ts';
-import { CLIENT_MODE_SETTING, clientAt, hasLayers } from '../../src/commands/registry.ts';
+import { namesProfile } from '../../src/vm/commands/profile.ts';
+import { CLIENT_MODE_SETTING } from '../../src/vm/commands/registry.ts';
 
 /** Encodes a command as releases up to 0.10.0 did: a write has the format of the lowest level that supports it. */
 export function encodeOldCommand(command: Command): Uint8Array {

@@ -1,13 +1,13 @@
 import { type Entry, type Membership, nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import type { StateLimits } from '../../src/apply/command-applier.ts';
-import { RegistryView } from '../../src/apply/hosts/registry-view.ts';
 import { type Command, type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
 import { MACS_LEVEL } from '../../src/commands/feature-level.ts';
-import type { Grant } from '../../src/commands/registry.ts';
+import type { Grant } from '../../src/commands/grant.ts';
 import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
+import { RegistryView } from '../../src/vm/registry/registry-view.ts';
 import { entry } from './fixtures.ts';
 import { encodeAtLevel } from './old-commands.ts';
 

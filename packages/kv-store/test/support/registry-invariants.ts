@@ -3,20 +3,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import type Database from 'better-sqlite3';
 import { decodeRules } from '../../src/apply/tables/rule-table.ts';
+import { clientAt, networkNameOf } from '../../src/commands/client.ts';
 import type { Operations, WriteResult } from '../../src/commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../src/commands/feature-level.ts';
-import { nextGrant } from '../../src/commands/host-model.ts';
-import { inHostOrder, isMacClient } from '../../src/commands/mac-address.ts';
+import type { Grant } from '../../src/commands/grant.ts';
+import { isMacClient } from '../../src/commands/mac-address.ts';
+import type { Leaf } from '../../src/commands/state-content.ts';
+import { inHostOrder } from '../../src/vm/commands/host-addresses.ts';
+import { nextGrant } from '../../src/vm/commands/host-model.ts';
 import {
   type Binding,
-  clientAt,
-  type Grant,
   type HostRecord,
   MAX_HOST_ADDRESSES,
-  networkNameOf,
   type Report,
-} from '../../src/commands/registry.ts';
-import type { Leaf } from '../../src/commands/state-content.ts';
+} from '../../src/vm/commands/registry.ts';
 
 export function rowsOf(db: Database.Database) {
   const all = (sql: string) => db.prepare<[], [string, string]>(sql).raw().all();

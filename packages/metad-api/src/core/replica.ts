@@ -1,5 +1,6 @@
 import type { AppliedBatch, Obstacle, StateSource, Version, WriteCommand } from '@metad/kv-store';
-import type { HostConflict, Preview, PreviewOptions } from '@metad/kv-store/internal';
+import type { Preview, PreviewOptions } from '@metad/kv-store/internal';
+import type { HostConflict } from '@metad/kv-store/internal/vm';
 import type { Problem } from './http/problem.ts';
 
 /**

@@ -1,5 +1,6 @@
 import type { MetadApps } from '@metad/metad-api';
-import { type GatewayStream, isSourcePath, QUERY_HEADER, scheduler } from '@metad/metad-api/internal';
+import { isSourcePath, scheduler } from '@metad/metad-api/internal';
+import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal/vm';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import type { Connections } from './connections.ts';
 import { refuseSession, serveSession } from './gateway-sessions.ts';

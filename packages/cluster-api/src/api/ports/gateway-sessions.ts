@@ -1,6 +1,7 @@
 import type { ServerHttp2Session, ServerOptions } from 'node:http2';
 import type { Socket } from 'node:net';
-import { type GatewayStream, type Problem, STATUS_OF } from '@metad/metad-api/internal';
+import { type Problem, STATUS_OF } from '@metad/metad-api/internal';
+import type { GatewayStream } from '@metad/metad-api/internal/vm';
 
 // The HTTP/2 connections of gateways.
 

@@ -5,10 +5,10 @@ import {
   type BudgetUse,
   isHeldRoute,
   MALFORMED_ROUTE,
-  type ReadsWithoutToken,
   type TransfersInUse,
   UNREGISTERED_ROUTE,
 } from '@metad/metad-api/internal';
+import type { ReadsWithoutToken } from '@metad/metad-api/internal/vm';
 import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';

@@ -2,7 +2,7 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { StoreError } from '@metad/kv-store';
-import type { GatewayStream } from '@metad/metad-api/internal';
+import type { GatewayStream } from '@metad/metad-api/internal/vm';
 import { AssertionError } from '@metad/raft-core';
 
 // Finds the request that caused an uncaught exception, so that a bug in one request closes one connection and does not

@@ -1,7 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
 import type { SettingsReader } from '@metad/kv-store/internal';
 import type { Expiry } from '@metad/metad-api/client';
-import { credentialsIn, gatewayKeysIn, settingOfCertificate } from '@metad/metad-api/internal';
+import { credentialsIn, settingOfCertificate } from '@metad/metad-api/internal';
+import { gatewayKeysIn } from '@metad/metad-api/internal/vm';
 import type { Membership } from '@metad/raft-core';
 import { isSignedBy } from '../../certificates/chain.ts';
 import { findCertificatesInUse } from '../../certificates/in-use.ts';

@@ -17,7 +17,8 @@ import type {
   Replica,
   ReplicaStatus,
 } from '@metad/metad-api';
-import type { PeerQueryOutcome, Result, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, Result } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';

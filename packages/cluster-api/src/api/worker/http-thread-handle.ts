@@ -2,7 +2,8 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import { type AppliedBatch, StoreError, type Version, type WriteResult } from '@metad/kv-store';
 import { startWorker } from '@metad/kv-store/internal';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';

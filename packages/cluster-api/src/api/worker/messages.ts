@@ -1,6 +1,7 @@
 import type { PreviewOptions } from '@metad/kv-store/internal';
 import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import type { Result, SigningRequest } from '@metad/metad-api/internal';
+import type { Result } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';

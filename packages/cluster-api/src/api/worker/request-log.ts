@@ -1,4 +1,4 @@
-import type { AccessEntry } from '@metad/metad-api/internal';
+import type { AccessEntry } from '@metad/metad-api/internal/vm';
 import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { PeerQueryChannel } from './peer-query-channel.ts';

@@ -7,16 +7,16 @@ import {
   BACKUP_SETTING,
   KEPT_SESSIONS_LEVEL,
   restoreBackup,
-  restoredIssuerSettings,
   verifyBackup,
   writeDurably,
 } from '@metad/kv-store/internal';
+import { restoredIssuerSettings } from '@metad/kv-store/internal/vm';
 import {
   restoredGatewayKeys,
   restoredSessionSettings,
   UNCONFIRMED_RESTORE,
   withRestoreHold,
-} from '@metad/metad-api/internal';
+} from '@metad/metad-api/internal/vm';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../../backup-streams/backup-input.ts';

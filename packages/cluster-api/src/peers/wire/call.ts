@@ -1,11 +1,6 @@
 import { type Obstacle, type Version, version, type WriteResult } from '@metad/kv-store';
-import {
-  CONFLICT_CAUSES,
-  type HostConflict,
-  isRecordKind,
-  type Tag,
-  type WireReader,
-} from '@metad/kv-store/internal';
+import type { Tag, WireReader } from '@metad/kv-store/internal';
+import { CONFLICT_CAUSES, type HostConflict, isRecordKind } from '@metad/kv-store/internal/vm';
 import type { LogId, LogIndex, Membership, NodeId, Term } from '@metad/raft-core';
 import {
   BYTES,

@@ -1,5 +1,6 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
-import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { LogIndex, Message } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import { CALL, CALL_OUTCOME, type Call, type CallOutcome } from './call.ts';

@@ -1,5 +1,6 @@
-import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
-import type { Checked, SigningRequest } from '@metad/metad-api/internal';
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal/vm';
+import type { Checked } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import { mapped, oneOf, record, TEXT } from './codec.ts';
 
 // A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of the

@@ -5,9 +5,10 @@ import {
   MAX_NODE_KEYS,
   redatedKeys,
   type SigningAlgorithm,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import type { Replica } from '@metad/metad-api';
-import { clusterTimeOf, keyLeadTimeMs, keysInSigningOrder } from '@metad/metad-api/internal';
+import { clusterTimeOf } from '@metad/metad-api/internal';
+import { keyLeadTimeMs, keysInSigningOrder } from '@metad/metad-api/internal/vm';
 import type { Logger } from 'pino';
 import type { OwnKeys } from './own-keys.ts';
 

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type SigningAlgorithm, syncFileAsync } from '@metad/kv-store/internal';
+import { syncFileAsync } from '@metad/kv-store/internal';
+import type { SigningAlgorithm } from '@metad/kv-store/internal/vm';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../process/reason.ts';
 import type { CryptoQueue } from './crypto-queue.ts';

@@ -1,5 +1,5 @@
-import type { SigningAlgorithm } from '@metad/kv-store/internal';
-import type { TokenClaims } from '@metad/metad-api/internal';
+import type { SigningAlgorithm } from '@metad/kv-store/internal/vm';
+import type { TokenClaims } from '@metad/metad-api/internal/vm';
 import { CompactSign, calculateJwkThumbprint, exportJWK, generateKeyPair, importJWK, type JWK } from 'jose';
 
 // The only file of a node that loads jose, the JWT library. The file is imported when the first key is needed.

@@ -1,20 +1,22 @@
 import type { Version } from '@metad/kv-store';
-import { type KeySet, readKeySet, type SigningAlgorithm, type SigningKey } from '@metad/kv-store/internal';
+import { type KeySet, readKeySet, type SigningAlgorithm, type SigningKey } from '@metad/kv-store/internal/vm';
 import type { Replica } from '@metad/metad-api';
 import {
   type Checked,
   clusterTimeOf,
-  keyLeadTimeMs,
-  keysInSigningOrder,
   ok,
-  readTokenClaims,
   refuse,
-  type SigningRequest,
   spacedBarriers,
-  type TokenClaims,
-  type TokenSigner,
   unavailable,
 } from '@metad/metad-api/internal';
+import {
+  keyLeadTimeMs,
+  keysInSigningOrder,
+  readTokenClaims,
+  type SigningRequest,
+  type TokenClaims,
+  type TokenSigner,
+} from '@metad/metad-api/internal/vm';
 import type { Logger } from 'pino';
 import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { CryptoQueue } from './crypto-queue.ts';

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type GatewayStream, QUERY_HEADER, scheduler } from '@metad/metad-api/internal';
+import { scheduler } from '@metad/metad-api/internal';
+import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal/vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Connections } from '../../../src/api/ports/connections.ts';
 import { serveInTurn } from '../../../src/api/ports/gateway-hand-over.ts';

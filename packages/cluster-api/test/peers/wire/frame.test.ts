@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { version } from '@metad/kv-store';
-import { SIGNING_ALGORITHMS, WireError } from '@metad/kv-store/internal';
+import { WireError } from '@metad/kv-store/internal';
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal/vm';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -4,8 +4,7 @@ import {
   type BackupCommand,
   MAX_BACKUP_PLACES,
 } from '../../commands/admin.ts';
-import type { Setting } from '../../commands/state-content.ts';
-import type { SettingsReader } from './key-set.ts';
+import type { Setting, SettingsReader } from '../../commands/state-content.ts';
 
 // The records of backups: one for the last backup anywhere, and one for each place, which is a folder or a prefix in a
 // bucket. They are settings, but they create no version.

@@ -1,6 +1,5 @@
 import type { Membership } from '@metad/raft-core';
-import type { Setting } from '../../commands/state-content.ts';
-import type { SettingsReader } from './key-set.ts';
+import type { Setting, SettingsReader } from '../../commands/state-content.ts';
 
 // The first join of an invited learner counts as one use of its invitation, and gives the learner a rejoin record. With
 // that record it can join again after an absence, without another use. The records and the counts of uses are settings,

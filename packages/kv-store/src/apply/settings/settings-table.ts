@@ -1,12 +1,12 @@
 import type Database from 'better-sqlite3';
 import type { ContentCommand } from '../../commands/command.ts';
 import { GATEWAY_FLAGS_LEVEL } from '../../commands/feature-level.ts';
-import { GATEWAY_FLAG_SETTING } from '../../commands/registry.ts';
-import type { Setting } from '../../commands/state-content.ts';
+import type { Setting, SettingsReader } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import { GATEWAY_FLAG_SETTING } from '../../vm/commands/registry.ts';
+import { type KeySet, readKeySet } from '../../vm/signing-keys/key-set.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../history/skipped-versions.ts';
-import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
 

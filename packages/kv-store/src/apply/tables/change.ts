@@ -1,5 +1,5 @@
 import type { LogId } from '@metad/raft-core';
-import { clientAt } from '../../commands/registry.ts';
+import { clientAt } from '../../commands/client.ts';
 import type { Version } from '../../commands/version.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
+import { clientAt, networkAt, networkNameOf, networkPath } from '../../commands/client.ts';
 import { parentOf, ROOT, rangeBelow } from '../../commands/path.ts';
-import { clientAt, networkAt, networkNameOf, networkPath } from '../../commands/registry.ts';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import { SettingsTable } from '../settings/settings-table.ts';

@@ -1,17 +1,17 @@
 import type Database from 'better-sqlite3';
 import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
-import { ALLOW } from '../../commands/host-model.ts';
+import { ALLOW, type Grant, targetsOf } from '../../commands/grant.ts';
 import { canonicalPath, joinPath, parentOf, ROOT, rangeBelow, segmentsOf } from '../../commands/path.ts';
-import { type Grant, type HostConflict, targetsOf } from '../../commands/registry.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
+import type { HostConflict } from '../../vm/commands/registry.ts';
+import { HostExposure } from '../../vm/undo/host-exposure.ts';
+import type { RegistryUndo } from '../../vm/undo/registry-undo.ts';
 import { withPlainTable } from '../checksums/checksum-writer.ts';
 import { asideTables } from '../history/aside-tables.ts';
 import type { Position } from '../tables/position.ts';
 import { decodeRules } from '../tables/rule-table.ts';
-import { HostExposure } from './host-exposure.ts';
-import type { RegistryUndo } from './registry-undo.ts';
 import { commonAncestor, HAS_NEW_ACCESS } from './undo-size.ts';
 
 /**

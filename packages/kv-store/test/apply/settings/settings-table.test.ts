@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { writeOf } from '../../../src/commands/command.ts';
-import { GATEWAY_FLAG_SETTING } from '../../../src/commands/registry.ts';
 import type { Setting } from '../../../src/commands/state-content.ts';
+import { GATEWAY_FLAG_SETTING } from '../../../src/vm/commands/registry.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
 
 const FLAG: Setting = [`${GATEWAY_FLAG_SETTING}heard/hv1`, '1'];

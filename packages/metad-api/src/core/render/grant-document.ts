@@ -1,5 +1,6 @@
-import { type Grant, type HostRecord, hasLayers, targetsOf } from '@metad/kv-store/internal';
-import { isSameGrant } from '@metad/kv-store/internal/host-model';
+import { type Grant, hasLayers, targetsOf } from '@metad/kv-store/internal';
+import { isSameGrant } from '@metad/kv-store/internal/portable';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { type Document, record } from './document.ts';
 import { documentOf } from './read-result.ts';
 

@@ -1,8 +1,7 @@
 // The console also runs this file, in a browser, to preview a change of rules. So it must not import Node.js modules.
 
 import type { AccessRule } from '@metad/kv-store';
-import { ALLOW } from '@metad/kv-store/internal/host-model';
-import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
+import { ALLOW, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/portable';
 
 /** An access rule, or a target of a mapping, which allows its path. It applies to its path and everything below it. */
 export interface MatchedRule {

@@ -1,4 +1,4 @@
-import type { BootFileRow, HostRecord, RegistryView } from '@metad/kv-store/internal';
+import type { BootFileRow, HostRecord, RegistryView } from '@metad/kv-store/internal/vm';
 import type { ReadResult } from '../render/read-result.ts';
 
 /**

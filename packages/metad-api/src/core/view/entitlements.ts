@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { AccessRule } from '@metad/kv-store';
-import { type Grant, networkNameOf, PROFILES, profilePathOf, type StateView } from '@metad/kv-store/internal';
+import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import type { Boot, BootViews } from './boot-views.ts';

@@ -1,4 +1,5 @@
-import { isAtOrBelow, PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import { isAtOrBelow } from '@metad/kv-store/internal';
+import { PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import type { Access } from './access.ts';
 import { bootAt } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';

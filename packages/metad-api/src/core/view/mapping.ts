@@ -1,13 +1,6 @@
 import type { Leaf } from '@metad/kv-store';
-import {
-  canonicalPath,
-  isAtOrBelow,
-  joinPath,
-  PROFILE_KEY,
-  profilePathOf,
-  ROOT,
-  targetsOf,
-} from '@metad/kv-store/internal';
+import { canonicalPath, isAtOrBelow, joinPath, ROOT, targetsOf } from '@metad/kv-store/internal';
+import { PROFILE_KEY, profilePathOf } from '@metad/kv-store/internal/vm';
 
 /** Each client finds its own mapping at this path. The targets are shown in place of the keys. */
 export const SELF = '/self';

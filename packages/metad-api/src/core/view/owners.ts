@@ -1,4 +1,5 @@
-import type { Binding, SessionMode, StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import type { Binding, SessionMode } from '@metad/kv-store/internal/vm';
 import { type Feed, RecordCache } from './record-cache.ts';
 
 /** The host that owns an address, with only the fields that session tokens and open requests depend on. */

@@ -1,4 +1,5 @@
-import { isMacClient, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import type { RegistryView } from '@metad/kv-store/internal/vm';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 

@@ -1,5 +1,5 @@
 import type { Change, Version } from '@metad/kv-store';
-import { PROFILES } from '@metad/kv-store/internal';
+import { PROFILES } from '@metad/kv-store/internal/vm';
 import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 /** The slots for paths. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */

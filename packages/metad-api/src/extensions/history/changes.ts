@@ -5,15 +5,8 @@ import {
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
-import {
-  decodeRules,
-  hasLayers,
-  isRecordKind,
-  RECORD_KINDS,
-  REPAIR_AUTHOR,
-  type StateView,
-  targetsOf,
-} from '@metad/kv-store/internal';
+import { decodeRules, hasLayers, REPAIR_AUTHOR, type StateView, targetsOf } from '@metad/kv-store/internal';
+import { isRecordKind, RECORD_KINDS } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../core/http/problem.ts';

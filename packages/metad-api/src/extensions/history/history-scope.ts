@@ -1,14 +1,12 @@
 import type { HistoryChange } from '@metad/kv-store';
+import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   fileOwnerOf,
-  isAtOrBelow,
   isFileAtOrBelow,
   profileNameOf,
   RECORD_KINDS,
-  ROOT,
-  segmentsOf,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { allows, type Identity } from '../../core/credentials/credential.ts';
 import { clientInAnySpelling, EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';

@@ -5,7 +5,7 @@ import {
   ownNetworksOf,
   type ProfileRecord,
   type RecordKind,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
 import { type Document, record, type Scalar } from '../../core/render/document.ts';
 import { grantDocument, nextDocument } from '../../core/render/grant-document.ts';

@@ -1,13 +1,12 @@
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import {
   fileOwnersOf,
   type HostRecord,
-  isMacClient,
   JOINED_FILES,
-  networkNameOf,
   profileNameOf,
   type RegistryView,
   winningFiles,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { addressOf } from '../../core/http/client-name.ts';
 import { documentOf, MISSING, type ReadResult } from '../../core/render/read-result.ts';
 import type { Boot, BootViews, HostFacts } from '../../core/view/boot-views.ts';

@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { Leaf } from '@metad/kv-store';
-import { canonicalPath, networkNameOf, PROFILE_KEY, type StateView } from '@metad/kv-store/internal';
+import { canonicalPath, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { PROFILE_KEY } from '@metad/kv-store/internal/vm';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';

@@ -1,4 +1,4 @@
-import type { HostIdentity } from '@metad/kv-store/internal';
+import type { HostIdentity } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { type Document, record } from '../../core/render/document.ts';
 

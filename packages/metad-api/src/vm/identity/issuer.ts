@@ -4,7 +4,7 @@ import {
   keyExpiry,
   SIGNING_ALGORITHMS,
   type SigningKey,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 
 // The cluster as an OpenID Connect issuer of identity tokens, the JWTs with which a guest proves its host's name to a

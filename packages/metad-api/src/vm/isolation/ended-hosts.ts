@@ -1,5 +1,6 @@
-import { type HostRecord, KEPT_LIMITS } from '@metad/kv-store/internal';
-import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { KEPT_LIMITS } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
+import { dataPathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 

@@ -1,20 +1,22 @@
 import type { ContentCommand } from '@metad/kv-store';
 import {
-  allNetworksOf,
   clientAt,
   coveringNetworkOf,
-  dataPathOf,
   type Grant,
-  type HostRecord,
   networkAt,
   networkNameOf,
   parentOf,
-  profilePathOf,
-  replacesData,
   type StateView,
   segmentsOf,
-  tenantOfNetwork,
 } from '@metad/kv-store/internal';
+import {
+  allNetworksOf,
+  dataPathOf,
+  type HostRecord,
+  profilePathOf,
+  replacesData,
+  tenantOfNetwork,
+} from '@metad/kv-store/internal/vm';
 import { advised, detailed, type Problem } from '../../core/http/problem.ts';
 import { quote } from '../../core/render/quote.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';

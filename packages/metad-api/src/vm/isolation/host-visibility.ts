@@ -1,6 +1,6 @@
-import { dataPathOf, type Grant, type HostAccess } from '@metad/kv-store/internal';
-import { ALLOW, mappedPaths } from '@metad/kv-store/internal/host-model';
-import { segmentsOf } from '@metad/kv-store/internal/path';
+import type { Grant, HostAccess } from '@metad/kv-store/internal';
+import { ALLOW, mappedPaths, segmentsOf } from '@metad/kv-store/internal/portable';
+import { dataPathOf } from '@metad/kv-store/internal/vm';
 import { Access } from '../../core/view/access.ts';
 
 // The basis of the isolation warnings: which hosts' data (`/nodes/NAME`) a grant shows, and which machines are foreign

@@ -1,6 +1,7 @@
 import type { Operations } from '@metad/kv-store';
-import { type AccessChange, dataPathOf, replacesData, type StateView } from '@metad/kv-store/internal';
-import { hostShownBy } from '@metad/kv-store/internal/host-model';
+import type { AccessChange, StateView } from '@metad/kv-store/internal';
+import { dataPathOf, replacesData } from '@metad/kv-store/internal/vm';
+import { hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import { quote } from '../../core/render/quote.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';

@@ -1,5 +1,5 @@
 import type { AccessRule, Operations } from '@metad/kv-store';
-import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
+import { ALLOW, FORBID } from '@metad/kv-store/internal/portable';
 import { badRequest, type Problem } from '../../core/http/problem.ts';
 import { quote } from '../../core/render/quote.ts';
 import { Access, overruledPart } from '../../core/view/access.ts';

@@ -4,19 +4,11 @@ import {
   type HostAccess,
   isAtOrBelow,
   networkNameOf,
-  profilePathOf,
   type StateView,
 } from '@metad/kv-store/internal';
-import {
-  ALLOW,
-  dataPathOf,
-  FORBID,
-  hostShownBy,
-  isSameGrant,
-  mappedPaths,
-  NO_GRANT,
-  nextGrant,
-} from '@metad/kv-store/internal/host-model';
+import { ALLOW, FORBID, isSameGrant, mappedPaths, NO_GRANT } from '@metad/kv-store/internal/portable';
+import { profilePathOf } from '@metad/kv-store/internal/vm';
+import { dataPathOf, hostShownBy, nextGrant } from '@metad/kv-store/internal/vm/host-model';
 import { quote } from '../../core/render/quote.ts';
 import { parseNetwork, readNetwork } from '../networks/networks.ts';
 import { readStandardMode } from '../sessions/policy.ts';

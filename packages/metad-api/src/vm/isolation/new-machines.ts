@@ -1,5 +1,5 @@
 import type { AccessChange } from '@metad/kv-store/internal';
-import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { dataPathOf } from '@metad/kv-store/internal/vm/host-model';
 import { quote } from '../../core/render/quote.ts';
 import type { StateAfterWrite } from './state-after-write.ts';
 import { describeNetworks, describeOwner, type NamedWarning } from './warning-texts.ts';

@@ -1,6 +1,5 @@
 import type { Grant } from '@metad/kv-store/internal';
-import { FORBID, isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-model';
-import { segmentsOf } from '@metad/kv-store/internal/path';
+import { FORBID, isSameGrant, mappedPaths, segmentsOf } from '@metad/kv-store/internal/portable';
 import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
 
 /** Maximum pairs of a removed rule and an allowed path to compare. With more, the first removed rule is reported. */

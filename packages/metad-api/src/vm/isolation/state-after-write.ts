@@ -6,7 +6,8 @@ import {
   networkNameOf,
   type StateView,
 } from '@metad/kv-store/internal';
-import { hostShownBy, NO_GRANT } from '@metad/kv-store/internal/host-model';
+import { NO_GRANT } from '@metad/kv-store/internal/portable';
+import { hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../core/http/client-name.ts';
 import { findRange } from '../../core/view/ranges.ts';

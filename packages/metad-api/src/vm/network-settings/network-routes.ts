@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { MAX_HOST_PROFILES, networkNameOf, type StateView, UNSET_NETWORK } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { MAX_HOST_PROFILES, UNSET_NETWORK } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings } from '../../client/managed-records.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';

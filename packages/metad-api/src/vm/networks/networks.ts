@@ -1,11 +1,6 @@
-import {
-  isMacClient,
-  networkNameOf,
-  SESSION_MODES,
-  type StateView,
-  UNSET_NETWORK,
-} from '@metad/kv-store/internal';
-import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { SESSION_MODES, UNSET_NETWORK } from '@metad/kv-store/internal/vm';
+import { PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
 import type { NetworkSettings, SessionMode } from '../../client/managed-records.ts';
 import {

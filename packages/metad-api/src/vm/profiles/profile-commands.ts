@@ -1,5 +1,5 @@
 import type { ContentCommand } from '@metad/kv-store';
-import { profilePathOf } from '@metad/kv-store/internal';
+import { profilePathOf } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { ManagedProfile, ProfileBody } from '../../client/managed-profiles.ts';
 import { badRequest, type Checked, detailed, ok, type Problem, refuse } from '../../core/http/problem.ts';

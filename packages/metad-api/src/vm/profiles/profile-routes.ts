@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand } from '@metad/kv-store';
-import { bootPathOf, profilePathOf, type StateView, segmentsOf } from '@metad/kv-store/internal';
+import { type StateView, segmentsOf } from '@metad/kv-store/internal';
+import { bootPathOf, profilePathOf } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { ManagedProfile } from '../../client/managed-profiles.ts';
 import { allows } from '../../core/credentials/credential.ts';

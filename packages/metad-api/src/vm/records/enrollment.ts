@@ -1,12 +1,11 @@
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import {
   type EnrolledCounts,
   type EnrollHost,
   findEnrollmentObstacle,
   lowerAscii,
   MAX_HOST_PROFILES,
-  networkNameOf,
-  type StateView,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import {
   accessOfNic,

@@ -1,5 +1,6 @@
 import type { Change, Version } from '@metad/kv-store';
-import { networkNameOf, PROFILE_NAME, type StateView, tenantOfNetwork } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { PROFILE_NAME, tenantOfNetwork } from '@metad/kv-store/internal/vm';
 import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf, inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { canonicalAddress } from '../../core/http/ip-address.ts';

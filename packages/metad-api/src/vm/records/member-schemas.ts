@@ -1,4 +1,4 @@
-import { SESSION_MODES } from '@metad/kv-store/internal';
+import { SESSION_MODES } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { type HostMemberChanges, mapMembers } from '../../client/host-members.ts';
 import type { ShapeOf } from '../../core/routing/schemas.ts';

@@ -1,5 +1,6 @@
 import { type Setting, writeOf } from '@metad/kv-store';
-import { GATEWAY_FLAG_SETTING, type SettingsReader } from '@metad/kv-store/internal';
+import type { SettingsReader } from '@metad/kv-store/internal';
+import { GATEWAY_FLAG_SETTING } from '@metad/kv-store/internal/vm';
 import type { UnconfirmedRestore } from '../../client/cluster-status.ts';
 import { type Problem, unavailable } from '../../core/http/problem.ts';
 import type { Replica } from '../../core/replica.ts';

@@ -1,12 +1,6 @@
 import type { Version } from '@metad/kv-store';
-import {
-  type HostRecord,
-  hostsWithUuid,
-  networkNameOf,
-  type StateView,
-  tenantOfNetwork,
-  type VmFacts,
-} from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { type HostRecord, hostsWithUuid, tenantOfNetwork, type VmFacts } from '@metad/kv-store/internal/vm';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { addressOf } from '../../core/http/client-name.ts';
 import { createMark, type MarkContext, tenantBeforeRestore } from './tenant-mark.ts';

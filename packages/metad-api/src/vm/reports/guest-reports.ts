@@ -1,5 +1,6 @@
 import { writeOf } from '@metad/kv-store';
-import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { ReportPart } from '@metad/kv-store/internal/vm';
 import type { ApiRequest } from '../../core/http/api-request.ts';
 import {
   badRequest,

@@ -1,4 +1,4 @@
-import type { ReportPart } from '@metad/kv-store/internal';
+import type { ReportPart } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 

@@ -1,6 +1,7 @@
 import type { Version } from '@metad/kv-store';
-import { type HostRecord, KEPT_LIMITS, type StateView } from '@metad/kv-store/internal';
-import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
+import { KEPT_LIMITS, type StateView } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
+import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/vm/host-model';
 import type { ClientRecord } from './client-record.ts';
 
 /** The reads that a machine made from an address that it has lost. */

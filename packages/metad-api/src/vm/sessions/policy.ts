@@ -1,14 +1,13 @@
 import type { KeyObject } from 'node:crypto';
 import { randomUUID } from 'node:crypto';
 import type { ContentCommand, Setting } from '@metad/kv-store';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import {
   CLIENT_MODE_SETTING,
-  networkNameOf,
   SESSION_MODES,
   SESSION_SETTINGS,
   SESSION_STAMP_SETTING,
-  type StateView,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { keyOf, newKey } from './token.ts';
 

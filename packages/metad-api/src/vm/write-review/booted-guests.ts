@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operations, Version } from '@metad/kv-store';
-import { type HostRecord, isMacClient, type PutHost, type StateView } from '@metad/kv-store/internal';
+import { isMacClient, type StateView } from '@metad/kv-store/internal';
+import type { HostRecord, PutHost } from '@metad/kv-store/internal/vm';
 import { areSameFiles, readerOf, WrittenFiles } from '../boot-files/checks/written-files.ts';
 import type { DeliveryTracker } from '../delivery/peer-queries/delivery-tracker.ts';
 import type { GatewayContacts, Vm } from '../gateways/status/gateway-contacts.ts';

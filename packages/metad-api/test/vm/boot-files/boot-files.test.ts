@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { writeOf } from '@metad/kv-store';
-import type { PutHost } from '@metad/kv-store/internal';
+import type { PutHost } from '@metad/kv-store/internal/vm';
 import { expect, test } from 'vitest';
 import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { BOOT_VIEWS } from '../../../src/vm/boot-files/boot-files.ts';

@@ -1,6 +1,7 @@
 import { writeOf } from '@metad/kv-store';
-import type { SessionMode as StoredMode } from '@metad/kv-store/internal';
-import { type BOOT_FILES, type Grant, narrowest } from '@metad/kv-store/internal/host-model';
+import { type Grant, narrowest } from '@metad/kv-store/internal/portable';
+import type { SessionMode as StoredMode } from '@metad/kv-store/internal/vm';
+import type { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import * as fc from 'fast-check';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { BootFile, Grant as ClientGrant, SessionMode } from '../../../src/client/index.ts';

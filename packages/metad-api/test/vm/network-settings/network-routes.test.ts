@@ -1,5 +1,6 @@
 import { writeOf } from '@metad/kv-store';
-import { MIN_FEATURE_LEVEL, UNSET_NETWORK } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { UNSET_NETWORK } from '@metad/kv-store/internal/vm';
 import { describe, expect, test, vi } from 'vitest';
 import { hostNode } from '../../support/host-calls.ts';
 import { ADDRESS, PROXY, SECRET_PATH, TenantNode, viaProxy } from '../../support/tenant-node.ts';

@@ -1,18 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ContentCommand } from '@metad/kv-store';
+import { networkNameOf, ROOT, type StateView } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   fileOwnerOf,
   type HostRecord,
-  networkNameOf,
   type PutHost,
   profileNameOf,
   profilePathOf,
   type RecordKind,
   type RegistryCommand,
-  ROOT,
-  type StateView,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
 import { HOST_MEMBERS } from '../../../client/host-members.ts';
 import type { Need } from '../../credentials/permission.ts';

@@ -2,12 +2,12 @@ import type { ContentCommand, HistoryChange, Operations, Precondition, Version }
 import {
   isAdminCommand,
   isLeaseCommand,
-  isRecordKind,
   isRegistryCommand,
   isUndo,
   ROOT,
   type StateView,
 } from '@metad/kv-store/internal';
+import { isRecordKind } from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';

@@ -7,7 +7,7 @@ import {
   segmentsOf,
   targetsOf,
 } from '@metad/kv-store/internal';
-import { FORBID } from '@metad/kv-store/internal/host-model';
+import { FORBID } from '@metad/kv-store/internal/portable';
 import { atItem, badRequest, type Problem } from '../../http/problem.ts';
 import { splitTarget } from '../../http/target.ts';
 import { quote } from '../../render/quote.ts';

@@ -1,12 +1,11 @@
+import { MAX_LEASE_VALUES, networkNameOf } from '@metad/kv-store/internal';
 import {
   type HostConflict,
   MAX_HOST_ADDRESSES,
   MAX_HOST_CHARACTERS,
   MAX_HOST_ROWS,
-  MAX_LEASE_VALUES,
-  networkNameOf,
   profilePathOf,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
 import { advised, badRequest, detailed, type Problem, tooLarge } from '../../http/problem.ts';
 

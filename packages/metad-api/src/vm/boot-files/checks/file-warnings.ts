@@ -1,11 +1,6 @@
 import type { Operations } from '@metad/kv-store';
-import {
-  bootPathOf,
-  isMacClient,
-  type PutHost,
-  profileNameOf,
-  profilePathOf,
-} from '@metad/kv-store/internal';
+import { isMacClient } from '@metad/kv-store/internal';
+import { bootPathOf, type PutHost, profileNameOf, profilePathOf } from '@metad/kv-store/internal/vm';
 import { allows, type Identity } from '../../../core/credentials/credential.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import type { Steps } from '../../../core/steps.ts';

@@ -1,5 +1,5 @@
 import type { Operations } from '@metad/kv-store';
-import { JOINED_FILES, profileNameOf, profilePathOf, type RegistryView } from '@metad/kv-store/internal';
+import { JOINED_FILES, profileNameOf, profilePathOf, type RegistryView } from '@metad/kv-store/internal/vm';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';
 import type { Steps } from '../../../core/steps.ts';

@@ -5,7 +5,7 @@ import {
   profilePathOf,
   type RegistryView,
   winningFiles,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 
 /** A boot file with its content. Its owner is a host, or the path of a profile. */
 export interface FileContent {

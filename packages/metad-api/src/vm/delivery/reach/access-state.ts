@@ -1,17 +1,14 @@
 import type { Setting } from '@metad/kv-store';
+import type { AccessChange, Grant, Preview, StateView } from '@metad/kv-store/internal';
+import { NO_GRANT } from '@metad/kv-store/internal/portable';
 import {
-  type AccessChange,
   fileOwnerOf,
   fileOwnersOf,
-  type Grant,
   type HostRecord,
   ownerMerges,
-  type Preview,
   profileNameOf,
-  type StateView,
   winningFiles,
-} from '@metad/kv-store/internal';
-import { NO_GRANT } from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/vm';
 import { addressOf, inNetwork } from '../../../core/http/client-name.ts';
 import { prefixLengthOf } from '../../../core/http/prefix-set.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';

@@ -5,7 +5,8 @@ import {
   isAtOrBelow,
   type Preview,
 } from '@metad/kv-store/internal';
-import { dataPathOf, hostShownBy, mappedPaths } from '@metad/kv-store/internal/host-model';
+import { mappedPaths } from '@metad/kv-store/internal/portable';
+import { dataPathOf, hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { LeafReader } from '../../../core/view/leaf-reader.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';

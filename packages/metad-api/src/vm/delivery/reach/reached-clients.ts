@@ -1,15 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type AccessChange,
-  fileOwnerOf,
   type Grant,
   isMacClient,
   networkNameOf,
   type Preview,
-  profileNameOf,
-  type RecordPage,
 } from '@metad/kv-store/internal';
-import { isSameGrant } from '@metad/kv-store/internal/host-model';
+import { isSameGrant } from '@metad/kv-store/internal/portable';
+import { fileOwnerOf, profileNameOf, type RecordPage } from '@metad/kv-store/internal/vm';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { Candidates } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';

@@ -1,5 +1,5 @@
 import { isAtOrBelow, isMacClient, networkNameOf, ROOT } from '@metad/kv-store/internal';
-import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/host-model';
+import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/portable';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { belowSelf, findMapped, SELF } from '../../../core/view/mapping.ts';
 import { sourcesOf } from '../../../core/view/scope.ts';

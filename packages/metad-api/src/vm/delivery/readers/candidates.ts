@@ -3,15 +3,13 @@ import {
   type ClientKind,
   canonicalPath,
   type Grant,
-  type HostRecord,
   isAtOrBelow,
-  PROFILES,
   parentOf,
-  profilePathOf,
   ROOT,
   targetsOf,
 } from '@metad/kv-store/internal';
-import { ALLOW } from '@metad/kv-store/internal/host-model';
+import { ALLOW } from '@metad/kv-store/internal/portable';
+import { type HostRecord, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';

@@ -1,13 +1,11 @@
+import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   fileOwnersOf,
-  isAtOrBelow,
   isFileAtOrBelow,
   PROFILES,
   type RegistryView,
-  ROOT,
-  segmentsOf,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import type { Reader } from '../../../client/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { BY_PROFILE } from '../../../core/view/access.ts';

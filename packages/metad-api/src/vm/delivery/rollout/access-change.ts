@@ -1,17 +1,15 @@
 import { version as versionOf } from '@metad/kv-store';
+import { clientAt, type Grant, networkNameOf } from '@metad/kv-store/internal';
 import {
   type AccessPrior,
-  clientAt,
   type EarlierAccess,
   fileOwnerOf,
   fileOwnersOf,
-  type Grant,
   type HostRecord,
-  networkNameOf,
   ownerMerges,
   profileNameOf,
-} from '@metad/kv-store/internal';
-import { nextGrant } from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/vm';
+import { nextGrant } from '@metad/kv-store/internal/vm/host-model';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';

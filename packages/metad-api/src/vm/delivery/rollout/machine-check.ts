@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
-import { isSameGrant } from '@metad/kv-store/internal/host-model';
+import { isSameGrant } from '@metad/kv-store/internal/portable';
 import { type ClaimStep, claimedVersion } from '../../../client/claim.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { bootAt } from '../../../core/view/cloud-init.ts';

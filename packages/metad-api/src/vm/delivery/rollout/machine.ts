@@ -1,4 +1,5 @@
-import { type Binding, type HostRecord, networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Binding, HostRecord } from '@metad/kv-store/internal/vm';
 
 /** The unit that a rollout classifies: a host, or an address that belongs to no host. */
 export interface Machine {

@@ -1,4 +1,5 @@
-import { type HostRecord, ROOT } from '@metad/kv-store/internal';
+import { ROOT } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { guestAccessOf } from '../../../core/view/guest-access.ts';

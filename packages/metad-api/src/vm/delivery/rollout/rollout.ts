@@ -1,4 +1,5 @@
-import { type Binding, networkNameOf, ROOT } from '@metad/kv-store/internal';
+import { networkNameOf, ROOT } from '@metad/kv-store/internal';
+import type { Binding } from '@metad/kv-store/internal/vm';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../../core/view/ranges.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../../peer-queries/peer-query.ts';

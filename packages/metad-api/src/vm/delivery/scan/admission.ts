@@ -1,4 +1,5 @@
-import { networkNameOf, SESSION_MODES } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { SESSION_MODES } from '@metad/kv-store/internal/vm';
 import { isProxyOf, type Network, parseNetwork } from '../../networks/networks.ts';
 import { NEUTRON, type TokenAndProxy } from '../../request-log/client-record.ts';
 import { findMode, type Mode, type RecordModes, type SessionPolicy } from '../../sessions/policy.ts';

@@ -1,4 +1,5 @@
-import { type HostRecord, lowerAscii, type StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import { type HostRecord, lowerAscii } from '@metad/kv-store/internal/vm';
 import type { RosterOptions } from '../../../client/delivery-states.ts';
 import type { PageOptions } from '../../../client/managed-records.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';

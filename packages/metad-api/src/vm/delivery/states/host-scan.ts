@@ -1,4 +1,5 @@
-import { type HostRecord, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
 
 /** Reading and classifying this many hosts takes about a millisecond. */
 const HOSTS_PER_STEP = 256;

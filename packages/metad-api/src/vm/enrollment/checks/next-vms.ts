@@ -1,4 +1,5 @@
 import type { Operations } from '@metad/kv-store';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   DEFAULT_ENROLL_LIMIT,
@@ -7,13 +8,11 @@ import {
   isRecordKind,
   JOINED_FILES,
   MAX_HOST_PROFILES,
-  networkNameOf,
   profileNameOf,
   profilePathOf,
   type RecordKind,
-  type StateView,
-} from '@metad/kv-store/internal';
-import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/vm';
+import { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import { allows, type Identity } from '../../../core/credentials/credential.ts';
 import { quote } from '../../../core/render/quote.ts';
 import type { Steps } from '../../../core/steps.ts';

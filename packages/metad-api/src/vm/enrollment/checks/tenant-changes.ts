@@ -1,12 +1,6 @@
 import type { Operations, Setting } from '@metad/kv-store';
-import {
-  isMacClient,
-  isUndo,
-  lowerAscii,
-  networkNameOf,
-  type StateView,
-  tenantOfNetwork,
-} from '@metad/kv-store/internal';
+import { isMacClient, isUndo, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { lowerAscii, tenantOfNetwork } from '@metad/kv-store/internal/vm';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';

@@ -1,5 +1,6 @@
 import { writeOf } from '@metad/kv-store';
-import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { EnrollHost } from '@metad/kv-store/internal/vm';
 import type { EnrollmentRefusal } from '../../../client/not-enrolled.ts';
 import { describeRefusal } from '../../../client/not-enrolled.ts';
 import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';

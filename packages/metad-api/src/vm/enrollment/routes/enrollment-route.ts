@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type EnrollHost, findEnrollmentObstacle, type StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal/vm';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { propose, requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';

@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type HostRecord, isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { OrphanList } from '../../../client/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';

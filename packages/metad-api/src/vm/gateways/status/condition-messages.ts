@@ -1,4 +1,4 @@
-import { type HostRecord, lowerAscii } from '@metad/kv-store/internal';
+import { type HostRecord, lowerAscii } from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
 import type { HostCondition } from '../../../client/delivery-vms.ts';
 import { hostArgument } from '../../../client/not-enrolled.ts';

@@ -1,12 +1,5 @@
-import {
-  type HostRecord,
-  hostsWithUuid,
-  isMacClient,
-  lowerAscii,
-  networkNameOf,
-  type StateView,
-  tenantOfNetwork,
-} from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { type HostRecord, hostsWithUuid, lowerAscii, tenantOfNetwork } from '@metad/kv-store/internal/vm';
 import type { HostCondition } from '../../../client/delivery-vms.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
 import { readNetwork } from '../../networks/networks.ts';

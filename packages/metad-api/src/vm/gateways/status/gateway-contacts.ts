@@ -1,4 +1,4 @@
-import type { HostRecord } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { Groups } from '../../../core/compact-set.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { GatewayAccess } from '../../records/gateway-access.ts';

@@ -1,4 +1,5 @@
-import type { EnrolledCounts, StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import type { EnrolledCounts } from '@metad/kv-store/internal/vm';
 import type { GatewayNic } from '../../../client/managed-gateways.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';

@@ -1,4 +1,5 @@
-import type { HostRecord, StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import type { HostRecord } from '@metad/kv-store/internal/vm';
 import type { HostVm, RebootState } from '../../../client/delivery-vms.ts';
 import { fileReader } from '../../boot-files/boot-files.ts';
 import { isForOtherAgent } from '../../boot-files/user-data/other-agents.ts';

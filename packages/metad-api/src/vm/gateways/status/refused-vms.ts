@@ -1,9 +1,5 @@
-import {
-  DEFAULT_ENROLL_LIMIT,
-  type EnrolledCounts,
-  networkNameOf,
-  type StateView,
-} from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { DEFAULT_ENROLL_LIMIT, type EnrolledCounts } from '@metad/kv-store/internal/vm';
 import type { NetworkEnrollment } from '../../../client/managed-gateways.ts';
 import { enrollmentAdvice } from '../../../client/not-enrolled.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';

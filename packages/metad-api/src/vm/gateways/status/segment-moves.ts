@@ -1,4 +1,5 @@
-import { type StateView, tenantOfNetwork } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import { tenantOfNetwork } from '@metad/kv-store/internal/vm';
 import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { segmentId } from '../../records/assignments.ts';

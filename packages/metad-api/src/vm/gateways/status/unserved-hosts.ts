@@ -1,4 +1,5 @@
-import { hostsWithUuid, type StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import { hostsWithUuid } from '@metad/kv-store/internal/vm';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';

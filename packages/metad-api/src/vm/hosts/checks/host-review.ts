@@ -1,19 +1,21 @@
 import type { ContentCommand } from '@metad/kv-store';
 import {
-  bootPathOf,
-  CLIENT_MODE_SETTING,
-  type HostRecord,
   isAtOrBelow,
   isMacClient,
   networkNameOf,
+  type StateView,
+  TENANT_DATA_LEVEL,
+} from '@metad/kv-store/internal';
+import {
+  bootPathOf,
+  CLIENT_MODE_SETTING,
+  type HostRecord,
   type PutHost,
   type PutProfile,
   profilePathOf,
   replacesData,
   type SessionMode,
-  type StateView,
-  TENANT_DATA_LEVEL,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { areSameFiles, WrittenFiles } from '../../boot-files/checks/written-files.ts';
 import { findSessionProblem, readNetwork } from '../../networks/networks.ts';

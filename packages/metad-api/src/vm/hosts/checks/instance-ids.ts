@@ -1,5 +1,6 @@
 import type { ContentCommand } from '@metad/kv-store';
-import { networkNameOf, type PutHost, type StateView } from '@metad/kv-store/internal';
+import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import type { PutHost } from '@metad/kv-store/internal/vm';
 import type { Problem } from '../../../core/http/problem.ts';
 import { readNetwork } from '../../networks/networks.ts';
 

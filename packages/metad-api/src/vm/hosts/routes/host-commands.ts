@@ -1,6 +1,7 @@
 import type { ContentCommand } from '@metad/kv-store';
-import { dataPathOf, isMacClient, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal';
-import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES } from '@metad/kv-store/internal/host-model';
+import { isMacClient } from '@metad/kv-store/internal';
+import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal/vm';
+import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
 import { type HostMemberChanges, mapMembers } from '../../../client/host-members.ts';
 import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../../client/managed-hosts.ts';

@@ -1,18 +1,16 @@
 import type { Version } from '@metad/kv-store';
+import { type Grant, isMacClient, type StateView } from '@metad/kv-store/internal';
+import { NO_GRANT } from '@metad/kv-store/internal/portable';
 import {
   addressMembers,
   type BootFileRow,
   firstGrantOf,
-  type Grant,
   type HostRecord,
-  isMacClient,
   mapsSeed,
   ownNetworksOf,
   type PutHost,
   type SessionMode,
-  type StateView,
-} from '@metad/kv-store/internal';
-import { NO_GRANT } from '@metad/kv-store/internal/host-model';
+} from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { CONDITION_CODES, DRIVE_STATES, type HostCondition } from '../../../client/delivery-vms.ts';
 import type { HostMembers } from '../../../client/host-members.ts';

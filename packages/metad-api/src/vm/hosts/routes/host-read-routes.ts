@@ -1,16 +1,14 @@
 import { hash, randomUUID } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import type { Version } from '@metad/kv-store';
+import { isMacClient, type StateView, segmentsOf } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   fileOwnersOf,
-  isMacClient,
   lowerAscii,
   profilePathOf,
   type RecordPage,
-  type StateView,
-  segmentsOf,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { findLack } from '../../../core/credentials/permission.ts';
 import type { Answer } from '../../../core/http/answer.ts';

@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand, Version } from '@metad/kv-store';
-import { dataPathOf, hostsToRegister, ROOT, segmentsOf } from '@metad/kv-store/internal';
+import { ROOT, segmentsOf } from '@metad/kv-store/internal';
+import { dataPathOf, hostsToRegister } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { allows } from '../../../core/credentials/credential.ts';

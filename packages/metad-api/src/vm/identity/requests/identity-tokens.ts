@@ -1,4 +1,4 @@
-import { type Binding, ISSUER_SETTING, type Issuer } from '@metad/kv-store/internal';
+import { type Binding, ISSUER_SETTING, type Issuer } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { ApiRequest } from '../../../core/http/api-request.ts';
 import {

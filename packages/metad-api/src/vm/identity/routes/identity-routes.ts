@@ -5,7 +5,7 @@ import {
   keyExpiry,
   readKeySet,
   type SigningKey,
-} from '@metad/kv-store/internal';
+} from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type {
   IdentityState,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { writeOf } from '@metad/kv-store';
-import { allAddressesOf, isMacClient } from '@metad/kv-store/internal';
+import { isMacClient } from '@metad/kv-store/internal';
+import { allAddressesOf } from '@metad/kv-store/internal/vm';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/runner/effort.ts';

@@ -1,0 +1,82 @@
+import type { ClientRows } from '../../apply/tables/client-rows.ts';
+import type { ContentCommand, Operations } from '../../commands/command.ts';
+import { isAtOrBelow } from '../../commands/path.ts';
+import { profilePathOf } from '../commands/profile.ts';
+import { dataPathOf, type HostConflict, type HostRecord } from '../commands/registry.ts';
+import type { RecordEdits } from './record-edits.ts';
+
+// All tenants share the names of hosts and profiles, and a name decides where the data are. So a write that reuses a name
+// must not give one tenant's data to another tenant, unless it has `takesData`. Data can outlive their record. A registry
+// row of the kind `left`, whose name is the path of the data, then has the tenant of the removed record.
+//
+// Deleting the data does not remove that row, because an undo can restore them. The row has no effect while there are no
+// data or the name has a record, and is replaced when that record is removed.
+
+interface Edits {
+  readonly records: RecordEdits;
+  readonly rows: ClientRows;
+}
+
+type Owner = Pick<HostRecord, 'tenant'> & Partial<Pick<HostRecord, 'id' | 'isRegistered'>>;
+
+/** A host that exists only because of a mapping has no tenant, and does not own the data. */
+function ownerIn(record: string | null | undefined): Owner | null {
+  const owner: Owner | null = JSON.parse(record ?? 'null');
+  return owner?.isRegistered === false ? null : owner;
+}
+
+function pathOf(kind: 'host' | 'profile', name: string): string {
+  return kind === 'host' ? dataPathOf(name) : profilePathOf(name);
+}
+
+/** Checks a planned write. The result depends on the end of the write, not on the order of its operations. */
+export function findTenantConflict(
+  operations: readonly ContentCommand[],
+  { records, rows }: Edits,
+): HostConflict | null {
+  const removedProfiles = new Set(
+    operations.flatMap((one) => (one.type === 'deleteProfile' ? one.name : [])),
+  );
+  for (const put of operations) {
+    if ((put.type !== 'putHost' && put.type !== 'putProfile') || put.takesData) continue;
+    const kind = put.type === 'putHost' ? 'host' : 'profile';
+    const path = pathOf(kind, put.name);
+    const before = records.wasStored(kind, put.name)
+      ? ownerIn(records.stored.row(kind, put.name)?.value)
+      : null;
+    const tenant = before?.tenant ?? records.stored.row('left', path)?.value;
+    const after = tenant ? ownerIn(records.get(kind, put.name)) : null;
+    if (!tenant || after === null || after.tenant === tenant) continue;
+    const isKept =
+      before !== null && (kind === 'host' ? before.id === after.id : !removedProfiles.has(put.name));
+    if (isKept) return { cause: 'otherTenant', host: path, address: tenant };
+    if (rows.hasData(path) && !replacesData(operations, path))
+      return { cause: 'tenantLeftData', host: path, address: tenant };
+  }
+  return null;
+}
+
+/** Notes whose data remain, if this change removes a host or a profile. Call it after the data are written. */
+export function noteLeftData(
+  { records, rows }: Edits,
+  {
+    kind,
+    name,
+    stored,
+    value,
+  }: { kind: 'host' | 'profile'; name: string; stored: string; value: string | null },
+): void {
+  const owner = ownerIn(value) === null ? ownerIn(stored) : null;
+  const path = pathOf(kind, name);
+  if (owner !== null) records.set('left', path, owner.tenant && rows.hasData(path) ? owner.tenant : null);
+}
+
+/** Whether the write replaces or deletes all data at a path. */
+export function replacesData(operations: Operations, path: string): boolean {
+  const covers = (written: string) => isAtOrBelow(path, written);
+  return operations.some(
+    (one) =>
+      (one.type === 'replace' && one.tree === 'data' && covers(one.path)) ||
+      (one.type === 'delete' && one.tree === 'data' && one.paths.some(covers)),
+  );
+}

@@ -1,0 +1,25 @@
+/**
+ * The features for VMs, shared with the other packages of this repository only. Any release may change or remove these
+ * exports.
+ *
+ * @internal
+ * @module
+ */
+
+export { readMetaData } from './boot-files/files/meta-data.ts';
+export { bootWarningsByFile } from './boot-files/warnings.ts';
+export type { GatewayStream } from './gateways/requests/stream-exchange.ts';
+export { HOST_IDENTITY } from './identity/host-identity.ts';
+export * from './identity/issuer.ts';
+export * from './identity/token-claims.ts';
+export { guestNameOf } from './records/enrollment.ts';
+export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './records/gateway-keys.ts';
+export { GATEWAY_NAME, GATEWAY_PROTOCOL, QUERY_HEADER, UUID } from './records/gateway-protocol.ts';
+export { MEMBER_SCHEMAS } from './records/member-schemas.ts';
+export * from './records/restore-hold.ts';
+export { isStoredReport } from './reports/report-body.ts';
+export { readReporter } from './reports/reporter.ts';
+export { isBootFile } from './request-log/reasons.ts';
+export type { AccessEntry } from './request-log/recorder.ts';
+export { restoredSessionSettings } from './sessions/policy.ts';
+export type { ReadsWithoutToken } from './sessions/sessions.ts';

@@ -1,0 +1,103 @@
+import { importedFiles, importsOf } from './imports.ts';
+import { CHAIN, eachAt, type File, type Rule, sourcesIn } from './rule.ts';
+
+// The features for VMs are in the folders `vm` of the packages, and in their entries below `/internal/vm`. Only the files
+// that are listed here may import them. Do not add a file: declare an interface in the core, and implement it in `vm`.
+
+const KV_STORE = [
+  'kv-store/src/apply/command-applier.ts',
+  'kv-store/src/apply/command-size.ts',
+  'kv-store/src/apply/content-change.ts',
+  'kv-store/src/apply/erase.ts',
+  'kv-store/src/apply/leases/lease-edits.ts',
+  'kv-store/src/apply/preconditions.ts',
+  'kv-store/src/apply/settings/settings-table.ts',
+  'kv-store/src/apply/strict-writes.ts',
+  'kv-store/src/apply/tables/client-rows.ts',
+  'kv-store/src/apply/undo/undo-conflicts.ts',
+  'kv-store/src/commands/admin.ts',
+  'kv-store/src/commands/command-layouts.ts',
+  'kv-store/src/commands/command-table.ts',
+  'kv-store/src/commands/command.ts',
+  'kv-store/src/compare/writes-between.ts',
+  'kv-store/src/state/kept-branches.ts',
+  'kv-store/src/state/planned-preview.ts',
+  'kv-store/src/state/previewer.ts',
+  'kv-store/src/state/state-view.ts',
+  'kv-store/src/state/version-effects.ts',
+];
+
+const METAD_API = [
+  // Builds both APIs, and connects the features to the core.
+  'metad-api/src/metad-apps.ts',
+  'metad-api/src/core/manage/base/host-permissions.ts',
+  'metad-api/src/core/manage/base/permissions.ts',
+  'metad-api/src/core/manage/write/conflicts.ts',
+  'metad-api/src/core/render/grant-document.ts',
+  'metad-api/src/core/replica.ts',
+  'metad-api/src/core/view/boot-views.ts',
+  'metad-api/src/core/view/entitlements.ts',
+  'metad-api/src/core/view/guest-access.ts',
+  'metad-api/src/core/view/mapping.ts',
+  'metad-api/src/core/view/owners.ts',
+  'metad-api/src/core/view/ranges.ts',
+  'metad-api/src/core/wait/change-stamps.ts',
+  'metad-api/src/extensions/batches/batch-route.ts',
+  'metad-api/src/extensions/history/changes.ts',
+  'metad-api/src/extensions/history/history-scope.ts',
+  'metad-api/src/extensions/history/preview.ts',
+  'metad-api/src/extensions/history/records.ts',
+  'metad-api/src/extensions/history/routes/restore-route.ts',
+];
+
+const CLUSTER_API = [
+  'cluster-api/src/api/ports/gateway-hand-over.ts',
+  'cluster-api/src/api/ports/gateway-sessions.ts',
+  'cluster-api/src/api/ports/metrics.ts',
+  'cluster-api/src/api/ports/request-scope.ts',
+  'cluster-api/src/api/routes/expiries.ts',
+  'cluster-api/src/api/routes/node-status.ts',
+  'cluster-api/src/api/worker/channel-replica.ts',
+  'cluster-api/src/api/worker/http-thread-handle.ts',
+  'cluster-api/src/api/worker/http-worker.ts',
+  'cluster-api/src/api/worker/messages.ts',
+  'cluster-api/src/api/worker/request-log.ts',
+  'cluster-api/src/invited-learners/learner-rights.ts',
+  'cluster-api/src/node/membership/data-directory.ts',
+  'cluster-api/src/peers/link-routing.ts',
+  'cluster-api/src/peers/link.ts',
+  'cluster-api/src/peers/tcp-transport.ts',
+  'cluster-api/src/peers/transport.ts',
+  'cluster-api/src/peers/wire/call.ts',
+  'cluster-api/src/peers/wire/frame.ts',
+  'cluster-api/src/peers/wire/token-call.ts',
+  'cluster-api/src/tls/gateway-handshakes.ts',
+];
+
+export const VM_BOUNDARY: Rule = {
+  name: 'the core imports no feature for VMs',
+  breaches: (files) =>
+    CHAIN.flatMap((name) => sourcesIn(files, name))
+      .filter((file) => !isInVm(file.path) && importsVm(file))
+      .map(({ path }) => path),
+  exceptions: [...KV_STORE, ...METAD_API, ...CLUSTER_API].map((path) => `packages/${path}`),
+  refuses: [
+    ...eachAt(
+      'packages/metad-api/src/core/view/one.ts',
+      "import type { HostRecord } from '@metad/kv-store/internal/vm';",
+      "import { PROFILES } from '@metad/kv-store/internal/vm/host-model';",
+      "import { Sessions } from '../../vm/sessions/one.ts';",
+    ),
+    // Otherwise the core could import such a name through `/internal`.
+    { 'packages/kv-store/src/internal.ts': "export * from './vm/commands/one.ts';" },
+  ],
+};
+
+export function isInVm(path: string): boolean {
+  return /\/vm(\/|$)/.test(path);
+}
+
+function importsVm(file: File): boolean {
+  const entries = importsOf(file).filter((other) => other.startsWith('@metad/'));
+  return [...entries, ...importedFiles(file)].some(isInVm);
+}
