@@ -11,6 +11,9 @@ const IMPURE = [
   /\b(?:process|globalThis)\b|\b(?:Buffer|console)\./g,
 ];
 
+/** Node.js 20 and the oldest browsers that the console supports have neither. */
+const TOO_RECENT = [/\.getOrInsert/g, /\busing \w+ =/g];
+
 const UNFINISHED = [
   /@ts-(?:ignore|nocheck|expect-error)|biome-ignore-all/g,
   /\b(?:TODO|FIXME|XXX|HACK)\b/g,
@@ -61,6 +64,19 @@ export const SOURCE_RULES: readonly Rule[] = [
       'process.nextTick(tick);',
       'console.log(term);',
     ),
+  },
+  {
+    name: 'code for browsers and guests needs no recent JavaScript',
+    breaches: (files) => hits(sourcesIn(files).filter(runsElsewhere), TOO_RECENT),
+    refuses: [
+      ...eachAt(
+        'packages/metad-api/src/client/watch.ts',
+        'const list = lists.getOrInsertComputed(key, create);',
+        'await using stream = open();',
+      ),
+      { 'integrations/operator-shared/src/health.ts': 'lists.getOrInsert(key, []);' },
+      { [SOURCE]: '// This module must also run in a browser.\nusing cursor = open();' },
+    ],
   },
   {
     name: `no source has over ${MAX_FILE_LINES} lines`,
@@ -185,6 +201,13 @@ export const TEST_RULES: readonly Rule[] = [
     ),
   },
 ];
+
+function runsElsewhere({ path, text }: File): boolean {
+  return (
+    /metad-api\/src\/client\/|^integrations\/(console|operator-shared)\//.test(path) ||
+    text.includes('run in a browser')
+  );
+}
 
 function hasUntiedSchemas(text: string): boolean {
   const hasJson = /\b(?:documentResponses|contentOf|jsonBody)\(|'application\/json':/.test(text);
