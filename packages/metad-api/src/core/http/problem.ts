@@ -68,6 +68,8 @@ export const NOT_FOUND: Problem = { reason: 'notFound', message: 'Not found' };
 
 export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The connection was closed' };
 
+export const STOPPING = unavailable('this node is stopping');
+
 /** For a bug or a fault. The details go to the log, not to the client. */
 export const INTERNAL_ERROR: Problem = { reason: 'internal', message: 'Internal error' };
 

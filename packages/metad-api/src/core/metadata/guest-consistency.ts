@@ -1,7 +1,7 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
 import { prefersEvents } from '../http/negotiate.ts';
-import { notReached, type Problem, unavailable } from '../http/problem.ts';
+import { notReached, type Problem, STOPPING } from '../http/problem.ts';
 import { isWait } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
 import { checkInTurn, type Freshness, type FreshnessResult } from '../read/freshness.ts';
@@ -129,8 +129,6 @@ export class GuestConsistency {
     return notReached(newest);
   }
 }
-
-const STOPPING = unavailable('this node is stopping');
 
 /** Proxies use the favicon for their health checks, so it never waits. */
 function lacksBarrier({ barrier, query, path }: PendingResponse): boolean {

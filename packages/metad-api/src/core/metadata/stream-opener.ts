@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import type { Answer } from '../http/answer.ts';
 import type { Budget } from '../http/budget.ts';
 import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
-import { type Checked, ok, refuse, unavailable } from '../http/problem.ts';
+import { type Checked, ok, refuse, STOPPING } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { PatchReader } from '../patch/patch-reader.ts';
@@ -64,7 +64,7 @@ export class StreamOpener {
     let problem = await consistency.ensure(response);
     if (consistency.isUnknown(response, client)) problem ??= await consistency.passBarrier(response);
     if (problem !== null) return refuse(problem);
-    if (streams.waiters.isStopped) return refuse(unavailable('this node is stopping'));
+    if (streams.waiters.isStopped) return refuse(STOPPING);
     const named = readLastEventId(query, request.header('last-event-id'));
     const lastId = copy === null ? named : copy.waitsFrom(named);
     // The cluster has no such version, so the client has seen none of its states.

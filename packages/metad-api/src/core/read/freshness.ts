@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
-import { DAMAGED, notReached, type Problem, unavailable } from '../http/problem.ts';
+import { DAMAGED, notReached, type Problem, STOPPING, unavailable } from '../http/problem.ts';
 import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
 import type { Replica, ReplicaStatus } from '../replica.ts';
@@ -157,7 +157,7 @@ export class Freshness {
     }
     const outcome = await this.#catchUp.reaches(version, request);
     if (outcome === 'reached') return null;
-    return outcome === 'stopped' ? unavailable('this node is stopping') : notReached(version);
+    return outcome === 'stopped' ? STOPPING : notReached(version);
   }
 
   /**

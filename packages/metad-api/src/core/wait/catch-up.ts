@@ -1,13 +1,10 @@
 import type { Version } from '@metad/kv-store';
 import type { Requester } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';
+import { STOPPING } from '../http/problem.ts';
 import type { ChangeFeed } from './change-feed.ts';
-import { type Clock, Deadlines, type Timed } from './deadlines.ts';
-
-interface Pending extends Timed {
-  readonly version: Version;
-  readonly settle: (outcome: CatchUpOutcome) => void;
-}
+import type { Clock } from './deadlines.ts';
+import { HeldRequests } from './held-requests.ts';
 
 /**
  * `behind`: the version was not reached in time, too many requests are already waiting, or the client has disconnected.
@@ -19,12 +16,9 @@ type CatchUpOutcome = 'reached' | 'behind' | 'stopped';
  * elsewhere, or that the feed has yet to publish.
  */
 export class CatchUp {
-  readonly #feed: ChangeFeed;
   readonly #reachedVersion: () => Version;
   readonly #timeoutMs: number;
-  readonly #budget: Budget;
-  readonly #pending = new Set<Pending>();
-  readonly #deadlines: Deadlines<Pending>;
+  readonly #held: HeldRequests<{ readonly version: Version }>;
   /** A lower bound of all pending versions. Most batches are below it, so they need no search. */
   #lowestPending = Number.POSITIVE_INFINITY;
 
@@ -36,17 +30,15 @@ export class CatchUp {
     readonly budget: Budget;
     readonly clock: Clock;
   }) {
-    this.#feed = options.feed;
     this.#reachedVersion = options.present;
     this.#timeoutMs = options.catchUpTimeoutMs;
-    this.#budget = options.budget;
-    this.#deadlines = new Deadlines(options.clock, (pending) => this.#settle(pending, 'behind'));
+    this.#held = new HeldRequests(options.budget, options);
     options.feed.listen(() => this.#release());
   }
 
   /** The number of waiting requests. */
   get count(): number {
-    return this.#budget.used;
+    return this.#held.size;
   }
 
   /**
@@ -59,43 +51,25 @@ export class CatchUp {
     atMostMs = Number.POSITIVE_INFINITY,
   ): CatchUpOutcome | Promise<CatchUpOutcome> {
     if (version <= this.#reachedVersion()) return 'reached';
-    if (!this.#feed.isLive) return 'stopped';
-    const share = this.#budget.take(requester.claimant);
-    if (share.type === 'problem') return 'behind';
-    return this.#wait(version, requester, atMostMs).finally(() => this.#budget.giveBack(share.value));
+    this.#lowestPending = Math.min(this.#lowestPending, version);
+    return this.#held.hold({ version }, requester, Math.min(this.#timeoutMs, atMostMs)).then((outcome) => {
+      if (outcome === 'woken') return 'reached';
+      return outcome === STOPPING ? 'stopped' : 'behind';
+    });
   }
 
   /** Ends all waiting requests with `stopped`. */
   stop(): void {
-    for (const pending of [...this.#pending]) this.#settle(pending, 'stopped');
-  }
-
-  async #wait(version: Version, requester: Requester, atMostMs: number): Promise<CatchUpOutcome> {
-    let stopWatchingClient = (): void => undefined;
-    const outcome = await new Promise<CatchUpOutcome>((settle) => {
-      const pending: Pending = { version, settle, deadlineSlot: null };
-      this.#pending.add(pending);
-      this.#lowestPending = Math.min(this.#lowestPending, version);
-      this.#deadlines.add(pending, Math.min(this.#timeoutMs, atMostMs));
-      stopWatchingClient = requester.onGone(() => this.#settle(pending, 'behind'));
-    });
-    stopWatchingClient();
-    return outcome;
+    this.#held.stop();
   }
 
   #release(): void {
     const version = this.#reachedVersion();
     if (version < this.#lowestPending) return;
     this.#lowestPending = Number.POSITIVE_INFINITY;
-    for (const pending of this.#pending) {
-      if (pending.version <= version) this.#settle(pending, 'reached');
-      else this.#lowestPending = Math.min(this.#lowestPending, pending.version);
+    for (const wait of this.#held.waits()) {
+      if (wait.version <= version) this.#held.end(wait);
+      else this.#lowestPending = Math.min(this.#lowestPending, wait.version);
     }
-  }
-
-  #settle(pending: Pending, outcome: CatchUpOutcome): void {
-    this.#pending.delete(pending);
-    this.#deadlines.delete(pending);
-    pending.settle(outcome);
   }
 }

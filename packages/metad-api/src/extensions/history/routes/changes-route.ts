@@ -1,9 +1,11 @@
+import { addAbortListener } from 'node:events';
 import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { canonicalPath, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ChangePage } from '../../../client/documents.ts';
 import type { Answer } from '../../../core/http/answer.ts';
+import type { Requester } from '../../../core/http/api-request.ts';
 import { findPathProblem } from '../../../core/http/target.ts';
 import { documentAnswer, documentResponses, VERSION } from '../../../core/manage/base/common.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
@@ -97,12 +99,18 @@ async function poll(
     unsubscribe();
     done.abort();
   });
-  const waiter = { claimant: request.http.claimant, signal: done.signal, scope: query.scope };
+  const requester: Requester = {
+    claimant: request.http.claimant,
+    onGone(listener) {
+      const listening = addAbortListener(done.signal, listener);
+      return () => listening[Symbol.dispose]();
+    },
+  };
   const endsAt = clock.now() + waitMs;
   for (let answer = await readPage(request, query, parts); ;) {
     const [from, timeoutMs] = [emptyPages.get(answer), endsAt - clock.now()];
     if (from === undefined || timeoutMs <= 0) return answer;
-    const held = await historyWaits.hold({ ...waiter, from, timeoutMs });
+    const held = await historyWaits.hold({ requester, scope: query.scope, from, timeoutMs });
     if (held.type === 'problem') return held.problem;
     const problem = freshness.findProblem();
     if (problem !== null) return problem;

@@ -1,6 +1,6 @@
 import type { ApiRequest } from '../../../core/http/api-request.ts';
 import { Budget } from '../../../core/http/budget.ts';
-import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../../core/http/problem.ts';
+import { type Checked, CLIENT_GONE, refuse, STOPPING } from '../../../core/http/problem.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../../../core/wait/deadlines.ts';
 
@@ -52,8 +52,7 @@ export class RolloutWaits {
     http.onDone(end);
     const checkInTurn = async (last: Checked<T> | null): Promise<Checked<T>> => {
       const start = this.#clock.now();
-      if (isGone || !this.#feed.isLive)
-        return refuse(isGone ? CLIENT_GONE : unavailable('this node is stopping'));
+      if (isGone || !this.#feed.isLive) return refuse(isGone ? CLIENT_GONE : STOPPING);
       if (last !== null && start >= endsAt) return last;
       const result = await check();
       checkMs = this.#clock.now() - start;

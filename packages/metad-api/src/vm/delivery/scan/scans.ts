@@ -2,7 +2,7 @@ import type { StateCursor, StateSource, Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { Requester } from '../../../core/http/api-request.ts';
 import { Budget } from '../../../core/http/budget.ts';
-import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../../core/http/problem.ts';
+import { type Checked, CLIENT_GONE, refuse, STOPPING, unavailable } from '../../../core/http/problem.ts';
 import { FairQueue } from '../../../core/read/fair-queue.ts';
 import { nextTurn } from '../../../core/scheduler.ts';
 import { StepMeter } from '../../../core/steps.ts';
@@ -54,7 +54,6 @@ const MAX_QUEUED = 1024;
  */
 const MAX_DURATION_MS = 60_000;
 
-const STOPPING = unavailable('this node is stopping');
 const TIMED_OUT = unavailable('scanning the hosts took too long; try again later');
 
 /** Runs the scans of a node. They don't use the queue of large responses, so guests never wait behind an operator. */

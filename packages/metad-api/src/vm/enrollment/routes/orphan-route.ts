@@ -4,7 +4,7 @@ import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { OrphanList } from '../../../client/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
-import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../../core/http/problem.ts';
+import { type Checked, ok, refuse, STOPPING, tooManyRequests } from '../../../core/http/problem.ts';
 import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -106,7 +106,7 @@ async function findOrphans(
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)
       return refuse(tooManyRequests('this node is already querying the gateways for their VMs; try again'));
     const failures = await inventories.collect(asked, listed);
-    if (!feed.isLive) return refuse(unavailable('this node is stopping'));
+    if (!feed.isLive) return refuse(STOPPING);
     const blocking = failures.filter(({ name }) => required.value.has(name));
     if (blocking.length > 0) return refuse({ reason: 'conflict', message: describeFailures(blocking) });
     for (const { name } of failures) failed.add(name);
