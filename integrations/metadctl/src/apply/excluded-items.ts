@@ -62,9 +62,8 @@ function itemsOf(
     for (let item = path, list = parentOf(path); list !== null; item = list, list = parentOf(list)) {
       const position = lists.has(list) ? item.slice(list.length + 1) : '';
       if (!/^\d+$/.test(position) || !isWanted(path)) continue;
-      const items = found.get(list) ?? new Map<string, Map<string, string>>();
-      items.set(position, (items.get(position) ?? new Map()).set(path.slice(item.length), value));
-      found.set(list, items);
+      const items = found.getOrInsertComputed(list, () => new Map());
+      items.getOrInsertComputed(position, () => new Map()).set(path.slice(item.length), value);
     }
   return found;
 }

@@ -161,9 +161,7 @@ function stepsByAnchor(
   const groups = new Map<string, ChangeGroup>();
   const groupOf = (path: string): ChangeGroup => {
     const anchor = anchorOf(path);
-    const group = groups.get(anchor) ?? { pruned: [], replaced: [], written: [], kept: [] };
-    groups.set(anchor, group);
-    return group;
+    return groups.getOrInsertComputed(anchor, () => ({ pruned: [], replaced: [], written: [], kept: [] }));
   };
   for (const kind of ['written', 'pruned', 'replaced'] as const)
     for (const difference of changes[kind]) groupOf(difference.place)[kind].push(difference);

@@ -436,9 +436,7 @@ function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean
   const withoutNetwork = (name: string) => name.replace(/@.*/, '');
   const byNetwork = new Map<string, PrefixSet>();
   for (const range of ranges) {
-    const prefixes = byNetwork.get(networkNameOf(range)) ?? new PrefixSet();
-    prefixes.add(withoutNetwork(range));
-    byNetwork.set(networkNameOf(range), prefixes);
+    byNetwork.getOrInsertComputed(networkNameOf(range), () => new PrefixSet()).add(withoutNetwork(range));
   }
   return (address) => byNetwork.get(networkNameOf(address))?.covers(withoutNetwork(address)) ?? false;
 }

@@ -332,7 +332,7 @@ class ColumnChooser {
     return this.#rows.some((row) => {
       const [owner, name] = [textAt(row, host), textAt(row, guest)];
       if (owner === '' || isSameName(owner, name)) return false;
-      return (guests.get(owner) ?? guests.set(owner, name).get(owner)) !== name;
+      return guests.getOrInsert(owner, name) !== name;
     });
   }
 

@@ -48,9 +48,7 @@ export function findRepetitions(rows: readonly NamedRow[]): Map<string, Repetiti
   const found = new Map<string, Repetition>();
   const headings = new Map<NamedRow['header'], Heading[]>();
   const headingsOf = ({ header, columns }: NamedRow): Heading[] => {
-    const known = headings.get(header) ?? readHeadings({ header, columns });
-    headings.set(header, known);
-    return known;
+    return headings.getOrInsertComputed(header, () => readHeadings({ header, columns }));
   };
   for (const [name, group] of Map.groupBy(rows, (row) => row.name)) {
     if (name === '' || group.length === 1) continue;
@@ -126,8 +124,7 @@ function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Head
    * column in all rows (`any`), in the rows that fill it (`filled`), or in the rows of one interface (`nic`).
    */
   const otherThan = (subject: string, cell: SeenCell): SeenCell | undefined => {
-    const earlier = seen.get(subject) ?? cell;
-    seen.set(subject, earlier);
+    const earlier = seen.getOrInsert(subject, cell);
     return earlier.value === cell.value ? undefined : earlier;
   };
   const differing = new Map<string, Heading>();

@@ -36,7 +36,7 @@ export function merge(before: Values, { values, lists, branches: written }: Leav
     const list = [...branchesAbove([path]), path].filter((one) => lists.has(one)).sort()[0];
     if (list === undefined) continue;
     const name = segmentsOf(path)[segmentsOf(list).length];
-    if (name !== undefined) oldNames.set(list, (oldNames.get(list) ?? new Set<string>()).add(name));
+    if (name !== undefined) oldNames.getOrInsertComputed(list, () => new Set<string>()).add(name);
     kept.delete(path);
   }
   const isWritten = (path: string) => values.has(path) || written.has(path);

@@ -101,8 +101,7 @@ function match(values: Values, names: readonly string[], where: readonly Filter[
     const found = segmentsOf(path).slice(0, depth);
     if (!patterns.every((pattern, at) => pattern.test(found[at] ?? ''))) continue;
     const branch = `/${found.join('/')}`;
-    const content = branches.get(branch) ?? new Map<string, string>();
-    branches.set(branch, content.set(path, value));
+    branches.getOrInsertComputed(branch, () => new Map()).set(path, value);
   }
   const rest = `/${names.slice(depth).join('/')}`;
   const matches = new Map<string, Values>();

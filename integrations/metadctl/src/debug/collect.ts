@@ -53,8 +53,7 @@ export async function collect(
   return await Promise.all(
     nodes.map(async ({ endpoint, client, view, files, failures }) => {
       const key = view?.asked.cluster ? `${view.asked.cluster} ${view.asked.id}` : endpoint;
-      const profile = profiles.get(key) ?? client.cluster.debug(durationMs, { signal });
-      profiles.set(key, profile);
+      const profile = profiles.getOrInsertComputed(key, () => client.cluster.debug(durationMs, { signal }));
       const diagnostics = await profile.catch(recordIn(failures, 'diagnostics'));
       return {
         host: new URL(endpoint).host,

@@ -39,7 +39,7 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
       }
       const content = readUserBytes(file);
       bytes += content.length;
-      bootFiles.set(owner, (bootFiles.get(owner) ?? new Map()).set(bootFile, content));
+      bootFiles.getOrInsertComputed(owner, () => new Map()).set(bootFile, content);
       desired.locations.note(names.join('/'), () => file);
     } else {
       const text = readUserText(file);

@@ -267,8 +267,7 @@ class RowReader {
     const [name, line] = [machineOf(row), row.line];
     const { sharedAddresses } = this.#desired;
     for (const address of name === '' ? [] : addresses) {
-      const first = this.#firstRows.get(address) ?? { name, line };
-      this.#firstRows.set(address, first);
+      const first = this.#firstRows.getOrInsertComputed(address, () => ({ name, line }));
       if (first.name === name || sharedAddresses.has(address)) continue;
       const cause = `the address ${address} is also in line ${first.line}`;
       const advice = adviceOnNetworks(row) ?? 'to leave duplicate addresses unassigned, add --skip-invalid';
@@ -375,8 +374,7 @@ class RowReader {
   #checkSharedMetaData(name: string, { source, content }: BootFiles, line: number): void {
     const otherUserOf = (kind: string, value: string | null): string | null => {
       if (value === null) return null;
-      const first = this.#firstUsers.get(`${kind} ${value}`) ?? name;
-      this.#firstUsers.set(`${kind} ${value}`, first);
+      const first = this.#firstUsers.getOrInsert(`${kind} ${value}`, name);
       return first === name ? null : first;
     };
     const sameId = otherUserOf('id', instanceIdIn(content));
@@ -395,8 +393,7 @@ class RowReader {
 
   #checkSpelling(tenant: string, line: number): void {
     const word = wordOf(tenant.normalize('NFKC'));
-    const first = this.#tenants.get(word) ?? tenant;
-    this.#tenants.set(word, first);
+    const first = this.#tenants.getOrInsert(word, tenant);
     if (first !== tenant)
       this.#warn(
         'spell a tenant differently',

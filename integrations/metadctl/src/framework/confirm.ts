@@ -14,14 +14,10 @@ export async function confirm(question: string, signal: AbortSignal): Promise<vo
       `no terminal to ask "${question}"; review the changes with --dry-run, then pass --yes to confirm them`,
     );
   }
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    const answer = await terminal.question(`${question} [y/N] `, { signal }).catch((error: unknown) => {
-      if (signal.aborted) throw error;
-      return ''; // Ctrl-D or Ctrl-C
-    });
-    if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('nothing was changed');
-  } finally {
-    terminal.close();
-  }
+  using terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await terminal.question(`${question} [y/N] `, { signal }).catch((error: unknown) => {
+    if (signal.aborted) throw error;
+    return ''; // Ctrl-D or Ctrl-C
+  });
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError('nothing was changed');
 }

@@ -50,7 +50,7 @@ export async function hostPrinter(
       if (label === undefined) continue;
       // A spreadsheet that splits at semicolons would let the VM's owner start a cell with a formula.
       const text = format === 'csv' ? printable(label).replaceAll(';', ',') : label;
-      cells.set(name, (cells.get(name) ?? new Map()).set(LABEL_COLUMN, text));
+      cells.getOrInsertComputed(name, () => new Map()).set(LABEL_COLUMN, text);
     }
     printer.add(hosts);
   };
@@ -63,7 +63,7 @@ async function readCells(columns: readonly string[], { client, signal }: ManageS
   for await (const [path, value] of client.data.leaves('/nodes', { signal })) {
     const [, name = '', ...keys] = segmentsOf(path);
     const column = keys.join('/');
-    if (columns.includes(column)) cells.set(name, (cells.get(name) ?? new Map()).set(column, value));
+    if (columns.includes(column)) cells.getOrInsertComputed(name, () => new Map()).set(column, value);
   }
   return cells;
 }
@@ -183,7 +183,7 @@ function inventoryPrinter(
           return [];
         }
         for (const group of [first, ...others].map(networkNameOf))
-          groups.set(group, (groups.get(group) ?? new Set()).add(name));
+          groups.getOrInsertComputed(group, () => new Set()).add(name);
         // Ansible connects to the first IP address, without its `@NETWORK`, or else resolves the name.
         const target = isMacClient(first) ? guestName : first.split('@')[0];
         const checks = [

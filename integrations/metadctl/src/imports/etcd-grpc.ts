@@ -132,9 +132,7 @@ function decode(message: Buffer | bigint | undefined): Fields {
     const end = tag % 8 === BYTES ? at + Number(value) : at;
     if (end > bytes.length || (tag % 8 !== VARINT && tag % 8 !== BYTES))
       throw unexpected('etcd', 'a complete gRPC message');
-    const values = fields.get(tag >> 3) ?? [];
-    values.push(tag % 8 === BYTES ? bytes.subarray(at, end) : value);
-    fields.set(tag >> 3, values);
+    fields.getOrInsert(tag >> 3, []).push(tag % 8 === BYTES ? bytes.subarray(at, end) : value);
     at = end;
   }
   return fields;

@@ -12,9 +12,7 @@ export function loginsOf(keys: KeyDirectory, user: string, signal: AbortSignal) 
   const machines = new Map<string, Machine>();
   const machineAt = async (address: string): Promise<Machine> => {
     const isLocal = keys.path === OWN_KEYS && (await isOwnAddress(address));
-    const machine = machines.get(address) ?? new Machine(address, isLocal ? null : user, signal);
-    machines.set(address, machine);
-    return machine;
+    return machines.getOrInsertComputed(address, () => new Machine(address, isLocal ? null : user, signal));
   };
   return { machineAt, unlock: () => Promise.all([...machines.values()].map((one) => one.unlock())) };
 }

@@ -25,8 +25,7 @@ const links = new WeakMap<Http2Session, Link>();
 export function paced(stream: Http2Stream, guest: string, onProgress?: () => void): Writable {
   const { session } = stream;
   if (session === undefined) return stream;
-  const link: Link = links.get(session) ?? { guests: new Map(), waiting: [] };
-  links.set(session, link);
+  const link = links.getOrInsertComputed(session, () => ({ guests: new Map(), waiting: [] }));
   const { guests } = link;
   let isSending = false;
   /** Returns the number of the guest's streams that are sending. */

@@ -35,9 +35,7 @@ const events = new WeakMap<Answer, Promise<StateEvent>>();
  * event.
  */
 export function stateEventOf(answer: Answer): Promise<StateEvent> {
-  const event = events.get(answer) ?? makeEvent(answer);
-  events.set(answer, event);
-  return event;
+  return events.getOrInsertComputed(answer, () => makeEvent(answer));
 }
 
 async function makeEvent({ status, version, body }: Answer): Promise<StateEvent> {

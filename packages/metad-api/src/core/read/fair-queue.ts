@@ -27,7 +27,7 @@ export class FairQueue {
         resolve(ok(null));
       };
       const { name } = share.claimant;
-      this.#byClient.set(name, (this.#byClient.get(name) ?? new Set()).add(admit));
+      this.#byClient.getOrInsertComputed(name, () => new Set()).add(admit);
       const stopWatchingClient = requester.onGone(() => {
         this.#remove(share, admit);
         resolve(refuse(CLIENT_GONE));

@@ -216,14 +216,13 @@ export class LongRead implements SharedParts, Requester {
   #addJob({ cursor, version, jobs }: Round, request: WaitingRequest): void {
     try {
       const { key, steps } = cursor.read((view) => request.jobAt(view, version, this));
-      const job = jobs.get(key) ?? {
+      const job = jobs.getOrInsertComputed(key, () => ({
         key,
         steps,
         requests: new Set(),
         stepCount: 0,
         outcome: null,
-      };
-      jobs.set(key, job);
+      }));
       moveTo(job.requests, request);
     } catch (error) {
       request.settle({ type: 'failed', error });

@@ -46,12 +46,10 @@ function allowsSomething(entitlement: Entitlement, access: Access, path: string)
   const first = mapping?.[0];
   if (first && first.key !== PROFILE_KEY && first.targets.some((one) => access.allows(one))) return true;
   const allowsSome = (paths: readonly string[]) => paths.some((one) => access.searchPaths(one).length > 0);
-  let ofOwnKeys = checkedEntitlements.get(entitlement);
-  if (ofOwnKeys === undefined) {
+  const ofOwnKeys = checkedEntitlements.getOrInsertComputed(entitlement, () => {
     const own = mapping?.filter(({ key }) => profiles === undefined || key !== PROFILE_KEY) ?? [];
-    ofOwnKeys = own.length === 0 ? null : own.some(({ targets }) => allowsSome(targets));
-    checkedEntitlements.set(entitlement, ofOwnKeys);
-  }
+    return own.length === 0 ? null : own.some(({ targets }) => allowsSome(targets));
+  });
   if (ofOwnKeys === true) return true;
   // A guest without keys has nothing else at `/self`, but its rules may allow other paths.
   if (ofOwnKeys === null && !isAtOrBelow(path, SELF)) return access.allowsAnything;

@@ -158,9 +158,7 @@ class Merge {
     for (const leaf of leaves) {
       const name = nameBelow(leaf[0], path);
       names.add(name);
-      const known = byName.get(name);
-      if (known === undefined) byName.set(name, [leaf]);
-      else known.push(leaf);
+      byName.getOrInsert(name, []).push(leaf);
       // This costs a fraction of reading the leaf.
       if (this.#meter.shouldYieldAfter(0.25)) yield;
     }

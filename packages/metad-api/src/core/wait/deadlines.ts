@@ -50,8 +50,7 @@ export class Deadlines<T extends Timed> {
       this.#stopTimer = this.#clock.every(SLOT_MS, () => this.#expire());
     }
     const slot = Math.max(Math.ceil((now + afterMs) / SLOT_MS), this.#nextSlot);
-    const items = this.#slots.get(slot) ?? new Set();
-    this.#slots.set(slot, items.add(item));
+    this.#slots.getOrInsertComputed(slot, () => new Set()).add(item);
     item.deadlineSlot = slot;
     this.#count += 1;
   }

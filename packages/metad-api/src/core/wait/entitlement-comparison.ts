@@ -87,9 +87,7 @@ export class EntitlementComparison {
   /** Compares the two views. Returns `same` only when the client certainly sees the same content as before. */
   compare(views: ViewPair): ComparisonResult {
     const key = `${views.before.id} ${views.after.id} ${views.since} ${views.path}`;
-    const result = this.#results.get(key) ?? this.#compareViews(views);
-    this.#results.set(key, result);
-    return result;
+    return this.#results.getOrInsertComputed(key, () => this.#compareViews(views));
   }
 
   /**

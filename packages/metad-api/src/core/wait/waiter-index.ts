@@ -122,9 +122,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   #createGroup(key: ScopeKey, { entitlement, path }: W): WaiterGroup<W> {
     const scope = scopeOf(entitlement, path);
     const group: WaiterGroup<W> = { path, key, scope, showsAll: scope.showsAll, waiters: null };
-    const atPath = this.#groups.get(path);
-    if (atPath === undefined) this.#groups.set(path, new Map([[key, group]]));
-    else atPath.set(key, group);
+    this.#groups.getOrInsertComputed(path, () => new Map()).set(key, group);
     for (const interest of scope.interests) this.#byInterest.add(interest, group);
     this.#emptyGroups += 1;
     return group;

@@ -58,9 +58,7 @@ export class HistoryIndex {
       for (const change of entry.changes ?? []) {
         const dated = { ...change, changedAt: entry.version };
         const key = keyOf(change.kind, change.path);
-        const known = this.#byPath.get(key);
-        if (known === undefined) this.#byPath.set(key, [dated]);
-        else known.push(dated);
+        this.#byPath.getOrInsert(key, []).push(dated);
         if (change.isErased) this.erased.push(dated);
         characters += charactersIn(change);
       }

@@ -131,9 +131,9 @@ export class ForeignProfiles {
   }
 
   #isForeign(profile: string, tenant: string): boolean {
-    const owner =
-      this.#owners.get(profile) ?? this.#feed.read((view) => view.registry().profile(profile)?.tenant ?? '');
-    this.#owners.set(profile, owner);
+    const owner = this.#owners.getOrInsertComputed(profile, () =>
+      this.#feed.read((view) => view.registry().profile(profile)?.tenant ?? ''),
+    );
     return owner !== '' && owner !== tenant;
   }
 

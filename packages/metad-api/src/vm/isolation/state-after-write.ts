@@ -108,9 +108,7 @@ export class StateAfterWrite {
    */
   hasForeignHosts(view: StateView, machine: NetworkAndTenant): boolean {
     const key = `${machine.network} ${machine.tenant}`;
-    const found = this.#hasForeign.get(key) ?? this.#findForeignHosts(view, machine);
-    this.#hasForeign.set(key, found);
-    return found;
+    return this.#hasForeign.getOrInsertComputed(key, () => this.#findForeignHosts(view, machine));
   }
 
   #findForeignHosts(view: StateView, machine: NetworkAndTenant): boolean {

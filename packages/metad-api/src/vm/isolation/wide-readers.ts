@@ -117,8 +117,10 @@ export class WideReaders {
     const group = `${reader.network} ${tenant}`;
     this.#entries.set(name, { group, hosts });
     for (const target of hosts) {
-      const groups = this.#byHost.get(target) ?? new Map<string, Map<string, Reader>>();
-      this.#byHost.set(target, groups.set(group, (groups.get(group) ?? new Map()).set(name, reader)));
+      this.#byHost
+        .getOrInsertComputed(target, () => new Map())
+        .getOrInsertComputed(group, () => new Map())
+        .set(name, reader);
     }
   }
 

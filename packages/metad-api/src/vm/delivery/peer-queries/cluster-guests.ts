@@ -99,13 +99,12 @@ function merge(
   const servedAt = servedAge === null ? -Infinity : Math.min(at.answeredAt - servedAge + 1, refusedAt - 1);
   guests.servedAt.set(client, Math.max(guests.servedAt.get(client) ?? -Infinity, servedAt));
   if (refusal === null && emptyBootAge === null && !hasFailed) return;
-  const problems = guests.problems.get(client) ?? {
+  const problems = guests.problems.getOrInsertComputed(client, () => ({
     refusedAt: -Infinity,
     cause: null,
     emptyBootAt: -Infinity,
     mayHaveFailed: false,
-  };
-  guests.problems.set(client, problems);
+  }));
   if (hasFailed) problems.mayHaveFailed = true;
   if (emptyBootAge !== null)
     problems.emptyBootAt = Math.max(problems.emptyBootAt, at.askedAt - emptyBootAge - 1);

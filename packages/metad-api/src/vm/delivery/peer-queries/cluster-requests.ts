@@ -235,8 +235,7 @@ function addPage(
   member.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
   for (const record of answer.records) {
     const { client, machine = client, since = 0, requests, forgotten } = record;
-    const known = seen.get(machine) ?? { requests: [], forgotten: [] };
-    seen.set(machine, known);
+    const known = seen.getOrInsertComputed(machine, () => ({ requests: [], forgotten: [] }));
     if (forgotten !== undefined) known.forgotten.push({ ...forgotten, node, time: timeOf(forgotten.ageMs) });
     for (const [index, request] of requests.entries()) {
       const [method, path, kind, status, version, sentVersion, reason, ageMs, count, open, wasRegistered] =

@@ -154,12 +154,11 @@ export class RefusedGuests {
 
   #add(guest: string, reason: string, { method, path }: SeenRequest): void {
     this.#guests.add(guest);
-    const group = this.#reasons.get(reason) ?? {
+    const group = this.#reasons.getOrInsertComputed(reason, () => ({
       count: 0,
       example: `${guest}, ${quote(`${method} ${path}`)}`,
-    };
+    }));
     group.count += 1;
-    this.#reasons.set(reason, group);
   }
 
   /** Notes each member whose log may be missing recent requests. */

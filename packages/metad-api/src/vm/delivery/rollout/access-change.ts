@@ -67,7 +67,7 @@ export class AccessChange {
         const owner = kind === 'mapping' ? clientAt(name) : kind === 'file' ? fileOwnerOf(name) : name;
         const profile = profileNameOf(owner);
         if (kind === 'mapping' || kind === 'rules') {
-          if (this.clients.get(owner)?.push(row) === undefined) this.clients.set(owner, [row]);
+          this.clients.getOrInsert(owner, []).push(row);
           this.#priors.before.push([kind, name, row.before]);
           if (row.after !== undefined) this.#priors.after.push([kind, name, row.after]);
         } else if (profile === null) this.hosts.add(owner);

@@ -198,9 +198,7 @@ export class Evidence {
   /** Returns when a version was written. Returns 0 if it has left the history. */
   #timeOf(version: number): number {
     const read = () => this.#goal.scan.view.history({ before: versionOf(version), limit: 1 })[0]?.time ?? 0;
-    const time = this.#times.get(version) ?? read();
-    this.#times.set(version, time);
-    return time;
+    return this.#times.getOrInsertComputed(version, read);
   }
 
   /**

@@ -273,9 +273,7 @@ export class MachineCheck {
   }
 
   #accessOf(client: string): ClientAccess {
-    const access = this.#access.get(client) ?? this.#goal.access.of(this.#machine, client);
-    this.#access.set(client, access);
-    return access;
+    return this.#access.getOrInsertComputed(client, () => this.#goal.access.of(this.#machine, client));
   }
 }
 

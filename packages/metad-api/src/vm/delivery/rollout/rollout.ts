@@ -143,9 +143,7 @@ export class Rollout {
     // By host name or by address. The keys can't collide, because no name of a host is an address.
     const subjects = new Map<string, Subject>();
     const addHost = (name: string): Subject => {
-      const subject = subjects.get(name) ?? { name, clients: new Map() };
-      subjects.set(name, subject);
-      return subject;
+      return subjects.getOrInsertComputed(name, () => ({ name, clients: new Map() }));
     };
     function* addClient(client: string): Steps<boolean> {
       const binding = view.registry().binding(client);

@@ -61,8 +61,6 @@ export class Admission {
   }
 
   network(name: string): Network {
-    const network = this.#networks.get(name) ?? parseNetwork(this.#state.record('network', name));
-    this.#networks.set(name, network);
-    return network;
+    return this.#networks.getOrInsertComputed(name, () => parseNetwork(this.#state.record('network', name)));
   }
 }

@@ -116,13 +116,11 @@ export class Enroller {
     const preconditions = [
       { type: 'unchangedSince', tree: 'network', path: `/${network}`, version },
     ] as const;
-    const write =
-      this.#writes.get(uuid) ??
+    return this.#writes.getOrInsertComputed(uuid, () =>
       this.#parts.replica
         .propose(writeOf([command], { author: `the gateway ${gateway}`, preconditions }))
-        .finally(() => this.#writes.delete(uuid));
-    this.#writes.set(uuid, write);
-    return write;
+        .finally(() => this.#writes.delete(uuid)),
+    );
   }
 
   /** Returns whether something keeps the VM from a host. */

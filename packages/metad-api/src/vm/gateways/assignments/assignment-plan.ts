@@ -115,8 +115,10 @@ function chooseTargets(
   const foreignByPatterns = new Map<string, string>();
   for (const { name, managedBridges = [], manages } of keys) {
     const patterns = managedBridges.join();
-    const foreign = foreignByPatterns.get(patterns) ?? bridges.find((bridge) => !manages(bridge)) ?? '';
-    foreignByPatterns.set(patterns, foreign);
+    const foreign = foreignByPatterns.getOrInsertComputed(
+      patterns,
+      () => bridges.find((bridge) => !manages(bridge)) ?? '',
+    );
     if (foreign) skipped.push({ name, reason: explainUnmanaged(foreign, manages) });
     else if (accept && watch.confirmationOf(name) === null)
       skipped.push({

@@ -22,9 +22,8 @@ export function findDuplicates(gateways: GatewayContacts): Map<string, string[]>
     for (const one of endpoints) {
       const other = endpoints.find((two) => two.name !== one.name && isDuplicate(client, one, two));
       if (other === undefined) continue;
-      const texts = found.get(one.name) ?? [];
+      const texts = found.getOrInsert(one.name, []);
       texts.push(`${one.report?.served.get(client)?.nic} also at ${other.name} (${other.address})`);
-      found.set(one.name, texts);
     }
   return found;
 }
