@@ -13,7 +13,7 @@ export async function buildClient({ dir, types, out }) {
     platform: 'node',
     output: { dir, format: 'esm' },
   });
-  for (const name of readdirSync(types))
+  for (const name of readdirSync(types, { recursive: true }))
     if (name.endsWith('.d.ts')) cpSync(join(types, name), join(dir, name));
   const index = readFileSync(join(types, 'index.d.ts'), 'utf8');
   writeFileSync(join(dir, 'index.d.ts'), `/// <reference types="node" />\n${index}`);

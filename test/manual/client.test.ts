@@ -17,7 +17,7 @@ On this page, \`client\` is an instance of \`MetadClient\`, which reads from the
 \`MetadManageClient\`, which reads and writes through the manage port.`;
 
 const FOLDER = 'packages/metad-api/src/client';
-const sources = globSync(`${FOLDER}/*.ts`, { cwd: ROOT }).sort().map(read).join('\n');
+const sources = globSync(`${FOLDER}/**/*.ts`, { cwd: ROOT }).sort().map(read).join('\n');
 /** These exist at run time, but their public type leaves them out. */
 const UNTYPED = ['manage.reports.put'];
 /** Captures the text of a doc comment, if there is one. */

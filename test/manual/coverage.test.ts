@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NETWORK_SETTINGS } from '../../packages/metad-api/src/client/network-settings.ts';
+import { NETWORK_SETTINGS } from '../../packages/metad-api/src/client/vm/network-settings.ts';
 import { buildAgent, missingGo } from '../harness/agent.ts';
 import { ROOT } from '../runner/parts.ts';
 import { skipFor } from '../runner/skips.ts';

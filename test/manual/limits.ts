@@ -139,7 +139,7 @@ const HOSTS: readonly Row[] = [
     '503',
   ],
   ['networks with settings', count('metad-api/vm/networks/networks', 'MAX_NETWORKS'), '400'],
-  ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
+  ['proxies of a network', count('metad-api/client/vm/network-settings', 'MAX_PROXIES'), '400'],
   [
     'network listeners per node',
     count('cluster-api/user-input/values', 'MAX_NETWORK_LISTENERS'),
@@ -323,7 +323,7 @@ const ACCESS: readonly Row[] = [
     count('metad-api/vm/gateways/routes/gateway-routes', 'MAX_NETWORKS'),
     '400',
   ],
-  ['assigned bridges and VLANs', count('metad-api/client/gateway-assignments', 'MAX_SEGMENTS'), '409'],
+  ['assigned bridges and VLANs', count('metad-api/client/vm/gateway-assignments', 'MAX_SEGMENTS'), '409'],
   [
     'patterns of managed bridges',
     count('metad-api/vm/gateways/assignments/assignment-schemas', 'MAX_PATTERNS'),

@@ -2,12 +2,12 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readGuestFaults } from '../../integrations/operator-shared/src/guest-lockouts.ts';
 import { guestsText } from '../../packages/cluster-api/src/api/worker/guest-metrics.ts';
-import type { GuestCounts, RefusalCause } from '../../packages/metad-api/src/client/delivery-guests.ts';
+import type { GuestCounts, RefusalCause } from '../../packages/metad-api/src/client/vm/delivery-guests.ts';
 import type {
   FleetStates,
   HostState,
   RosterPage,
-} from '../../packages/metad-api/src/client/delivery-states.ts';
+} from '../../packages/metad-api/src/client/vm/delivery-states.ts';
 import { ObservedNode } from '../../packages/metad-api/test/support/observed-nodes.ts';
 import { PROXY, viaProxy } from '../../packages/metad-api/test/support/tenant-node.ts';
 import { isLong } from '../runner/effort.ts';

@@ -33,7 +33,10 @@ const METAD_API = [
   'metad-api/src/core/manage/base/host-permissions.ts',
   'metad-api/src/core/manage/base/permissions.ts',
   'metad-api/src/core/manage/write/conflicts.ts',
+  'metad-api/src/core/metadata/pending-response.ts',
+  'metad-api/src/core/metadata/request-recorder.ts',
   'metad-api/src/core/render/grant-document.ts',
+  'metad-api/src/core/routing/client-types.ts',
   'metad-api/src/core/replica.ts',
   'metad-api/src/core/view/boot-views.ts',
   'metad-api/src/core/view/entitlements.ts',
@@ -49,6 +52,9 @@ const METAD_API = [
   'metad-api/src/extensions/history/records.ts',
   'metad-api/src/extensions/history/routes/restore-route.ts',
 ];
+
+/** The typed client offers the whole API in two classes, so it composes the features. It runs outside the nodes. */
+const CLIENT = 'packages/metad-api/src/client/';
 
 const CLUSTER_API = [
   'cluster-api/src/api/ports/gateway-hand-over.ts',
@@ -78,7 +84,7 @@ export const VM_BOUNDARY: Rule = {
   name: 'the core imports no feature for VMs',
   breaches: (files) =>
     CHAIN.flatMap((name) => sourcesIn(files, name))
-      .filter((file) => !isInVm(file.path) && importsVm(file))
+      .filter((file) => !isInVm(file.path) && !file.path.startsWith(CLIENT) && importsVm(file))
       .map(({ path }) => path),
   exceptions: [...KV_STORE, ...METAD_API, ...CLUSTER_API].map((path) => `packages/${path}`),
   refuses: [
@@ -87,6 +93,7 @@ export const VM_BOUNDARY: Rule = {
       "import type { HostRecord } from '@metad/kv-store/internal/vm';",
       "import { PROFILES } from '@metad/kv-store/internal/vm/host-model';",
       "import { Sessions } from '../../vm/sessions/one.ts';",
+      "import type { BootFile } from '../../client/vm/one.ts';",
     ),
     // Otherwise the core could import such a name through `/internal`.
     { 'packages/kv-store/src/internal.ts': "export * from './vm/commands/one.ts';" },

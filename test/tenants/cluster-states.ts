@@ -3,7 +3,7 @@ import { writeOf } from '@metad/kv-store';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import { readGatewayFindings } from '../../integrations/operator-shared/src/gateway-checks.ts';
-import type { GatewayDetails } from '../../packages/metad-api/src/client/managed-gateways.ts';
+import type { GatewayDetails } from '../../packages/metad-api/src/client/vm/managed-gateways.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/core/settings.ts';
 import { createMetadApps, type MetadApps } from '../../packages/metad-api/src/metad-apps.ts';
 import { ENROLLMENT_RATE } from '../../packages/metad-api/src/vm/enrollment/requests/enroller.ts';

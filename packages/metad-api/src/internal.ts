@@ -6,9 +6,6 @@
  */
 
 export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
-export { STATE_FILTERS } from './client/delivery-states.ts';
-export { REBOOT_STATES } from './client/delivery-vms.ts';
-export { BRIDGE_NAME, BRIDGE_PATTERN, MAX_VLAN } from './client/gateway-assignments.ts';
 export { authorOf } from './core/credentials/author.ts';
 export { ADMIN, type Identity, settingOfCertificate } from './core/credentials/credential.ts';
 export { findLack } from './core/credentials/permission.ts';

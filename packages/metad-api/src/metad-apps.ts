@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import { networkNameOf } from '@metad/kv-store/internal';
-import type { GatewayStatus, NetworkEnrollment } from './client/managed-gateways.ts';
+import type { GatewayStatus, NetworkEnrollment } from './client/vm/managed-gateways.ts';
 import { createCoreParts, createStateParts } from './core/core-parts.ts';
 import type { ApiRequest, ResponseWriter } from './core/http/api-request.ts';
 import type { BudgetAccount, BudgetUse } from './core/http/budget.ts';

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { segmentName } from '../../../packages/metad-api/src/client/gateway-assignments.ts';
+import { segmentName } from '../../../packages/metad-api/src/client/vm/gateway-assignments.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { whyNoHypervisor } from '../../harness/hypervisor.ts';

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import {
   type AssignedNetwork,
   segmentName,
-} from '../../../packages/metad-api/src/client/gateway-assignments.ts';
+} from '../../../packages/metad-api/src/client/vm/gateway-assignments.ts';
 import type { Port } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { eventually, GATEWAYS, type GatewayName, type Platform } from './platform.ts';

@@ -1,5 +1,5 @@
 import type { GuestRequest } from '@metad/metad-api/client';
-import { enrollmentAdvice } from '@metad/metad-api/internal/not-enrolled';
+import { enrollmentAdvice } from '@metad/metad-api/internal/vm/not-enrolled';
 import { useState } from 'preact/hooks';
 import { hostNameFor } from '../../../operator-shared/src/hosts/vm-names.ts';
 import { printable } from '../../../operator-shared/src/text.ts';

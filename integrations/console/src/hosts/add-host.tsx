@@ -1,7 +1,11 @@
 import { canonicalPath } from '@metad/kv-store/internal/portable';
 import { bootPathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { MetadManageClient } from '@metad/metad-api/client';
-import { type HostMemberChanges, type HostMembers, mapMembers } from '@metad/metad-api/internal/host-members';
+import {
+  type HostMemberChanges,
+  type HostMembers,
+  mapMembers,
+} from '@metad/metad-api/internal/vm/host-members';
 import { grantDifferences, grantOf, NO_GRANT } from '../../../operator-shared/src/grant.ts';
 import { editGrant } from '../../../operator-shared/src/grant-edit.ts';
 import { withProfileKey } from '../../../operator-shared/src/hosts/profile-changes.ts';

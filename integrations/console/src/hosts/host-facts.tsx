@@ -1,6 +1,6 @@
 import { allNetworksOf } from '@metad/kv-store/internal/vm/host-model';
 import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
-import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
+import { HOST_MEMBERS } from '@metad/metad-api/internal/vm/host-members';
 import type { Grant } from '../../../operator-shared/src/grant.ts';
 import { withProfileKey } from '../../../operator-shared/src/hosts/profile-changes.ts';
 import { describeDrive, describeReboot } from '../../../operator-shared/src/reboots.ts';

@@ -7,7 +7,7 @@ import {
   MAX_HOST_PROFILES,
 } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedHost, ManagedRange } from '@metad/metad-api/client';
-import type { HostMemberChanges } from '@metad/metad-api/internal/host-members';
+import type { HostMemberChanges } from '@metad/metad-api/internal/vm/host-members';
 import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../../operator-shared/src/grant.ts';
 import { editGrant, type MappingKeyEdit } from '../../../operator-shared/src/grant-edit.ts';
 import { warningsOfEmptyBoot } from '../../../operator-shared/src/hosts/held-networks.ts';

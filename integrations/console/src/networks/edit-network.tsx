@@ -1,5 +1,9 @@
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
-import { MAX_COUNT, NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
+import {
+  MAX_COUNT,
+  NETWORK_SETTINGS,
+  type NetworkSetting,
+} from '@metad/metad-api/internal/vm/network-settings';
 import { networkDifferences } from '../../../operator-shared/src/differences.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import type { Plan, PlanContext } from '../changes/review.tsx';

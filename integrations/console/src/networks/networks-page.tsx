@@ -1,5 +1,5 @@
 import type { FleetCounts, ManagedNetwork } from '@metad/metad-api/client';
-import { NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
+import { NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/vm/network-settings';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { plural } from '../../../operator-shared/src/text.ts';

@@ -1,6 +1,6 @@
 import type { Warned } from '@metad/metad-api/client';
-import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
-import { NETWORK_SETTINGS } from '@metad/metad-api/internal/network-settings';
+import { HOST_MEMBERS } from '@metad/metad-api/internal/vm/host-members';
+import { NETWORK_SETTINGS } from '@metad/metad-api/internal/vm/network-settings';
 import type { Difference } from '../../../operator-shared/src/differences.ts';
 import {
   detailsOf,

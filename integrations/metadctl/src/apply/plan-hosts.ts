@@ -3,7 +3,7 @@ import { FORBID, isMacClient, networkNameOf } from '@metad/kv-store/internal/por
 import { allAddressesOf, allNetworksOf, byKind, defaultGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
-import { mapMembers } from '@metad/metad-api/internal/host-members';
+import { mapMembers } from '@metad/metad-api/internal/vm/host-members';
 import {
   fromStored,
   type Grant,

@@ -1,8 +1,8 @@
 import { isMacClient } from '@metad/kv-store/internal/portable';
 import type { GuestRequest } from '@metad/metad-api/client';
 import { addressOf, canonicalClient } from '@metad/metad-api/internal';
-import { enrollmentAdvice } from '@metad/metad-api/internal/not-enrolled';
 import { isBootFile } from '@metad/metad-api/internal/vm';
+import { enrollmentAdvice } from '@metad/metad-api/internal/vm/not-enrolled';
 import { conditionLines } from '../../../operator-shared/src/hosts/conditions.ts';
 import { hostNameFor } from '../../../operator-shared/src/hosts/vm-names.ts';
 import { printable, shellWord } from '../../../operator-shared/src/text.ts';

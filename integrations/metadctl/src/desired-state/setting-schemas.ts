@@ -2,19 +2,19 @@ import { SESSION_MODES } from '@metad/kv-store/internal/vm';
 import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import type { HostIdentity, ManagedHost, ManagedProfile, ManagedRange } from '@metad/metad-api/client';
 import { NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
+import { HOST_IDENTITY, MEMBER_SCHEMAS } from '@metad/metad-api/internal/vm';
 import {
   type HostMemberChanges,
   type HostMembers,
   mapMembers,
   membersOf,
-} from '@metad/metad-api/internal/host-members';
+} from '@metad/metad-api/internal/vm/host-members';
 import {
   MAX_COUNT,
   MAX_LISTED_PROFILES,
   MAX_PROXIES,
   NETWORK_SETTINGS,
-} from '@metad/metad-api/internal/network-settings';
-import { HOST_IDENTITY, MEMBER_SCHEMAS } from '@metad/metad-api/internal/vm';
+} from '@metad/metad-api/internal/vm/network-settings';
 import { z } from 'zod';
 
 // The schemas of the settings that `export` writes and `apply` reads. A new field in the API's type of a host or a

@@ -1,8 +1,7 @@
 import { basename } from 'node:path';
 import { isLoopback, readUserText } from '@metad/cluster-api/internal';
 import type { AssignedNetwork } from '@metad/metad-api/client';
-import { BRIDGE_NAME, BRIDGE_PATTERN, MAX_VLAN } from '@metad/metad-api/internal';
-import { GATEWAY_NAME } from '@metad/metad-api/internal/vm';
+import { BRIDGE_NAME, BRIDGE_PATTERN, GATEWAY_NAME, MAX_VLAN } from '@metad/metad-api/internal/vm';
 import { Command, InvalidArgumentError } from 'commander';
 import { shortDigest } from '../../../operator-shared/src/gateway-checks.ts';
 import { plural, printable, shellWord, shortTime } from '../../../operator-shared/src/text.ts';

@@ -2,7 +2,7 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { byKind, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal/vm';
 import { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
-import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
+import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/vm/host-members';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../../operator-shared/src/grant-edit.ts';
 import { type AddressGrant, exists, type Host } from '../../../operator-shared/src/hosts/host.ts';

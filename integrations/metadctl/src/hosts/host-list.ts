@@ -1,7 +1,6 @@
 import { canonicalPath, networkNameOf } from '@metad/kv-store/internal';
 import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
-import { REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
-import { guestNameOf } from '@metad/metad-api/internal/vm';
+import { guestNameOf, REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal/vm';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../../operator-shared/src/grant.ts';
 import { conditionLabel, vmNameOf } from '../../../operator-shared/src/hosts/conditions.ts';

@@ -1,7 +1,7 @@
 import { allNetworksOf } from '@metad/kv-store/internal/vm';
 import type { HostVm, ManagedHost } from '@metad/metad-api/client';
-import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import { guestNameOf } from '@metad/metad-api/internal/vm';
+import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/vm/host-members';
 import type { Command } from 'commander';
 import { enrolledText } from '../../../operator-shared/src/differences.ts';
 import { type Grant, releasedGrantsOf } from '../../../operator-shared/src/grant.ts';

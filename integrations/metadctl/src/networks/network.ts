@@ -7,7 +7,7 @@ import {
   MAX_LISTED_PROFILES,
   NETWORK_SETTINGS,
   type NetworkSetting,
-} from '@metad/metad-api/internal/network-settings';
+} from '@metad/metad-api/internal/vm/network-settings';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../../operator-shared/src/differences.ts';
 import { printable } from '../../../operator-shared/src/text.ts';

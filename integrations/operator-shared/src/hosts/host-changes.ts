@@ -1,7 +1,7 @@
 import { networkNameOf } from '@metad/kv-store/internal/portable';
 import { byKind, defaultGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { BatchOperation, BatchPatch, BootFile, HostPatch, JsonValue } from '@metad/metad-api/client';
-import { type HostMembers, membersOf } from '@metad/metad-api/internal/host-members';
+import { type HostMembers, membersOf } from '@metad/metad-api/internal/vm/host-members';
 import { type Difference, recordDifferences } from '../differences.ts';
 import {
   fromStored,

@@ -1,7 +1,6 @@
 import { warningDetailsOf } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { checkOptions, FLAG } from './checks.ts';
-import type { Reach } from './delivery.ts';
 import {
   type Batch,
   type BatchOperation,
@@ -14,8 +13,9 @@ import {
 import { segmentOf, targetOf } from './exchange.ts';
 import { isBoolean, isStrings, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
-import type { NetworkSettings, SessionMode } from './managed-records.ts';
 import type { Warned } from './problem-details.ts';
+import type { Reach } from './vm/delivery.ts';
+import type { NetworkSettings, SessionMode } from './vm/network-settings.ts';
 
 /** What a write would do. A new host will get other ids than those in the preview. */
 export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'truncated'>, Warned {

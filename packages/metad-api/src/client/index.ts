@@ -13,35 +13,6 @@ export type {
 export type { ComparedNode, Comparison, LastRepair } from './comparison.ts';
 export type { ConnectionOptions } from './connection.ts';
 export type {
-  AppliedOptions,
-  AppliedState,
-  Audience,
-  GuestRequest,
-  GuestRequests,
-  Reach,
-  Reader,
-  RequestOptions,
-  Rollout,
-  RolloutHost,
-  RolloutOptions,
-  RolloutState,
-  UnresponsiveNode,
-} from './delivery.ts';
-export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './delivery-activity.ts';
-export type { GuestCounts, NetworkGuests, RefusalCause, StateTally } from './delivery-guests.ts';
-export type {
-  FleetStates,
-  HostStanding,
-  HostState,
-  RosterHost,
-  RosterOptions,
-  RosterPage,
-  RosterSort,
-  StateCounts,
-  StateFilter,
-} from './delivery-states.ts';
-export type { DriveState, HostCondition, HostVm, RebootState } from './delivery-vms.ts';
-export type {
   AccessRule,
   Batch,
   BatchCondition,
@@ -69,14 +40,6 @@ export type {
   WritePreview,
 } from './dry-runs.ts';
 export type { FollowEvent, FollowOptions } from './follow.ts';
-export type {
-  AssignedNetwork,
-  AssignmentChange,
-  AssignmentResult,
-  AssignmentStatus,
-  SkippedGateway,
-} from './gateway-assignments.ts';
-export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,
   ManageReadOptions,
@@ -107,6 +70,68 @@ export type {
   NewCredential,
   OwnCredential,
 } from './managed-credentials.ts';
+export type { AcquireOptions, HeldLease, Lease, ManagedLeases } from './managed-leases.ts';
+export type {
+  Grant,
+  ManagedList,
+  ManagedRecords,
+  Mapping,
+  Page,
+  PageOptions,
+  RecordState,
+} from './managed-records.ts';
+export type {
+  FindOptions,
+  FirstLeaves,
+  HiddenValues,
+  LeavesOptions,
+  ManagedTree,
+  SwapResult,
+  TreeDeleteOptions,
+  TreeReadOptions,
+  TreeWriteOptions,
+} from './managed-tree.ts';
+export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
+export { MetadError, type MetadErrorKind } from './metad-error.ts';
+export { changedPaths } from './patches.ts';
+export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
+export type {
+  AppliedOptions,
+  AppliedState,
+  Audience,
+  GuestRequest,
+  GuestRequests,
+  Reach,
+  Reader,
+  RequestOptions,
+  Rollout,
+  RolloutHost,
+  RolloutOptions,
+  RolloutState,
+  UnresponsiveNode,
+} from './vm/delivery.ts';
+export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './vm/delivery-activity.ts';
+export type { GuestCounts, NetworkGuests, RefusalCause, StateTally } from './vm/delivery-guests.ts';
+export type {
+  FleetStates,
+  HostStanding,
+  HostState,
+  RosterHost,
+  RosterOptions,
+  RosterPage,
+  RosterSort,
+  StateCounts,
+  StateFilter,
+} from './vm/delivery-states.ts';
+export type { DriveState, HostCondition, HostVm, RebootState } from './vm/delivery-vms.ts';
+export type {
+  AssignedNetwork,
+  AssignmentChange,
+  AssignmentResult,
+  AssignmentStatus,
+  SkippedGateway,
+} from './vm/gateway-assignments.ts';
+export type { IdentityToken, IdentityTokenOptions } from './vm/identity-tokens.ts';
 export {
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,
@@ -121,7 +146,7 @@ export {
   type ManagedGateways,
   type NetworkEnrollment,
   type NewGateway,
-} from './managed-gateways.ts';
+} from './vm/managed-gateways.ts';
 export type {
   BootFile,
   ClientListOptions,
@@ -135,7 +160,7 @@ export type {
   ManagedHosts,
   OrphanList,
   UnnamedClient,
-} from './managed-hosts.ts';
+} from './vm/managed-hosts.ts';
 export type {
   Discovery,
   IdentityState,
@@ -143,40 +168,16 @@ export type {
   ManagedIdentity,
   ManagedKey,
   SigningAlgorithm,
-} from './managed-identity.ts';
-export type { AcquireOptions, HeldLease, Lease, ManagedLeases } from './managed-leases.ts';
-export type { ManagedProfile, ManagedProfiles, ProfileSettings } from './managed-profiles.ts';
+} from './vm/managed-identity.ts';
 export type {
-  Grant,
-  ManagedList,
   ManagedNetwork,
   ManagedNetworks,
   ManagedRange,
-  ManagedRecords,
-  Mapping,
-  NetworkSettings,
-  Page,
-  PageOptions,
   RangeListOptions,
   RangeSettings,
-  RecordState,
-  SessionMode,
-} from './managed-records.ts';
-export type { HostReport, ManagedReports } from './managed-reports.ts';
-export type {
-  FindOptions,
-  FirstLeaves,
-  HiddenValues,
-  LeavesOptions,
-  ManagedTree,
-  SwapResult,
-  TreeDeleteOptions,
-  TreeReadOptions,
-  TreeWriteOptions,
-} from './managed-tree.ts';
-export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
-export { MetadError, type MetadErrorKind } from './metad-error.ts';
-export type { NotEnrolled } from './not-enrolled.ts';
-export { changedPaths } from './patches.ts';
-export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
+} from './vm/managed-networks.ts';
+export type { ManagedProfile, ManagedProfiles, ProfileSettings } from './vm/managed-profiles.ts';
+export type { HostReport, ManagedReports } from './vm/managed-reports.ts';
+export type { NetworkSettings, SessionMode } from './vm/network-settings.ts';
+export type { NotEnrolled } from './vm/not-enrolled.ts';
 export type { ClaimOptions, WatchFailure, WatchOptions } from './watch.ts';

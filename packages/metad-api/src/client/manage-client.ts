@@ -1,8 +1,6 @@
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { check, checkOptions, FIELDS, FLAG, OBJECT, TEXT } from './checks.ts';
-import { Audience } from './delivery.ts';
-import { Fleet } from './delivery-activity.ts';
 import {
   type Batch,
   type BatchOperation,
@@ -35,28 +33,29 @@ import {
 } from './manage-call.ts';
 import { ManagedCluster } from './managed-cluster.ts';
 import { ManagedCredentials } from './managed-credentials.ts';
-import { ManagedGateways } from './managed-gateways.ts';
+import { ManagedLeases } from './managed-leases.ts';
+import { ManagedList, ManagedRecords } from './managed-records.ts';
+import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
+import { Audience } from './vm/delivery.ts';
+import { Fleet } from './vm/delivery-activity.ts';
+import { ManagedGateways } from './vm/managed-gateways.ts';
 import {
   type ClientListOptions,
   isUnnamedClient,
   ManagedHosts,
   type UnnamedClient,
-} from './managed-hosts.ts';
-import { ManagedIdentity } from './managed-identity.ts';
-import { ManagedLeases } from './managed-leases.ts';
-import { ManagedProfiles } from './managed-profiles.ts';
+} from './vm/managed-hosts.ts';
+import { ManagedIdentity } from './vm/managed-identity.ts';
 import {
-  ManagedList,
   ManagedNetworks,
   type ManagedRange,
-  ManagedRecords,
   NETWORKS,
   RANGES,
   type RangeListOptions,
   type RangeSettings,
-} from './managed-records.ts';
-import { type ManagedReports, REPORTS } from './managed-reports.ts';
-import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
+} from './vm/managed-networks.ts';
+import { ManagedProfiles } from './vm/managed-profiles.ts';
+import { type ManagedReports, REPORTS } from './vm/managed-reports.ts';
 
 export interface HistoryOptions extends ManageReadOptions {
   /**

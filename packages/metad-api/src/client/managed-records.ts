@@ -1,13 +1,9 @@
 import { check, checkOptions, TEXT } from './checks.ts';
 import { type AccessRule, isRules } from './documents.ts';
 import { type Query, segmentOf, targetOf } from './exchange.ts';
-import { type Guard, isRecord, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
+import { type Guard, isRecord, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
-import { MetadError } from './metad-error.ts';
-import type { NetworkSettings } from './network-settings.ts';
-
-export type { NetworkSettings, SessionMode } from './network-settings.ts';
 
 /**
  * The keys of `/self`. Each leads to a path of the data, to a list of paths that are merged (*layers*, of which later
@@ -24,20 +20,6 @@ export interface Grant {
   readonly rules: readonly AccessRule[] | null;
 }
 
-export interface RangeSettings {
-  readonly mapping: Mapping;
-  readonly rules?: Grant['rules'] | undefined;
-}
-
-export interface ManagedRange extends Grant {
-  /** `10.0.8.0/24`, or `10.0.8.0/24@red`. */
-  readonly range: string;
-}
-
-export interface ManagedNetwork extends NetworkSettings {
-  readonly name: string;
-}
-
 /** A host, range or network at a version. Pass the version in `onlyIf` to write only if it is unchanged. */
 export type RecordState<Item> =
   | { readonly found: true; readonly value: Item; readonly version: number }
@@ -48,11 +30,6 @@ export interface PageOptions extends ManageReadOptions {
   readonly pageSize?: number | undefined;
   /** To read the next page, pass the `cursor` that was returned with the previous page. */
   readonly cursor?: string | null | undefined;
-}
-
-export interface RangeListOptions extends PageOptions {
-  /** Lists only the address ranges in this network. */
-  readonly network?: string | undefined;
 }
 
 export interface Page<Item> {
@@ -67,7 +44,7 @@ export type PageBody<Name extends string, Item> = Pick<Page<Item>, 'cursor'> & {
   readonly [name in Name]: Page<Item>['items'];
 };
 
-interface Collection<Item, Options> {
+export interface Collection<Item, Options> {
   /** The path below `/v1`, and the field of a page that has the items. */
   readonly name: string;
   readonly isItem: Guard<Item>;
@@ -144,34 +121,6 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   }
 }
 
-/** `manage.networks`. */
-export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSettings> {
-  /**
-   * Changes the network settings that are listed in `changes`, and keeps the other settings. If no settings are stored
-   * for the network yet, the call creates them; pass `onlyIf: 'present'` to make it fail instead.
-   */
-  async patch(name: string, changes: NetworkSettings, options: TreeWriteOptions = {}): Promise<WriteResult> {
-    return this.calls.writeIf({ method: 'PATCH', target: this.target(name), body: changes }, options);
-  }
-}
-
 const hasCursor = shapeOf<Pick<Page<unknown>, 'cursor'>>({ cursor: isTextOrNull });
 
 export const GRANT_FIELDS = { mapping: isRecord, rules: isRules };
-
-export const RANGES: Collection<ManagedRange, RangeListOptions> = {
-  name: 'ranges',
-  isItem: shapeOf<ManagedRange>({ ...GRANT_FIELDS, range: isString }),
-  filtersOf: ({ network }) => ({ network }),
-  pathOf: (range) => {
-    if (/^[^/]+\/[^/]+$/.test(range)) return range;
-    throw new MetadError('invalid', `${JSON.stringify(range)} is not a range; write one such as 10.0.8.0/24`);
-  },
-};
-
-export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
-  name: 'networks',
-  // Without `hold`, a node of release 0.10.0 leaves the setting `holdUnregistered` out of the list.
-  filtersOf: () => ({ hold: 'true' }),
-  isItem: shapeOf<ManagedNetwork>({ name: isString }),
-};

@@ -4,8 +4,8 @@ import { check, checkOptions, FLAG, SCALAR, VERSION } from './checks.ts';
 import { CLAIM, type Claim, claimQuery } from './claim.ts';
 import { CONNECTION_RULES, Connection, type ConnectionOptions } from './connection.ts';
 import { targetOf } from './exchange.ts';
-import { type IdentityToken, type IdentityTokenOptions, IdentityTokens } from './identity-tokens.ts';
 import { Session } from './session.ts';
+import { type IdentityToken, type IdentityTokenOptions, IdentityTokens } from './vm/identity-tokens.ts';
 import { type ClaimOptions, type WatchOptions, watch } from './watch.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;

@@ -6,6 +6,9 @@
  * @module
  */
 
+export { STATE_FILTERS } from '../client/vm/delivery-states.ts';
+export { REBOOT_STATES } from '../client/vm/delivery-vms.ts';
+export { BRIDGE_NAME, BRIDGE_PATTERN, MAX_VLAN } from '../client/vm/gateway-assignments.ts';
 export { readMetaData } from './boot-files/files/meta-data.ts';
 export { bootWarningsByFile } from './boot-files/warnings.ts';
 export type { GatewayStream } from './gateways/requests/stream-exchange.ts';

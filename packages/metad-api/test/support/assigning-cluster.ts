@@ -5,7 +5,7 @@ import type {
   AssignedNetwork,
   AssignmentChange,
   AssignmentResult,
-} from '../../src/client/gateway-assignments.ts';
+} from '../../src/client/vm/gateway-assignments.ts';
 import { restoredGatewayKeys } from '../../src/vm/records/gateway-keys.ts';
 import { NIC_HEADER, QUERY_HEADER, SEGMENT_HEADER } from '../../src/vm/records/gateway-protocol.ts';
 import { GatewayCluster, type Hypervisor, NODES } from './gateway-cluster.ts';

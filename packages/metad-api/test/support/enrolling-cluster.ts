@@ -1,5 +1,5 @@
-import type { GuestRequests } from '../../src/client/delivery.ts';
-import type { ManagedHost } from '../../src/client/managed-hosts.ts';
+import type { GuestRequests } from '../../src/client/vm/delivery.ts';
+import type { ManagedHost } from '../../src/client/vm/managed-hosts.ts';
 import type { MetadDependencies } from '../../src/metad-apps.ts';
 import {
   HOST_HEADER,

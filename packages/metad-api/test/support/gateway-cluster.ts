@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
-import type { GatewayDetails, GatewayStatusList } from '../../src/client/managed-gateways.ts';
+import type { GatewayDetails, GatewayStatusList } from '../../src/client/vm/managed-gateways.ts';
 import { markAsGateway } from '../../src/core/http/connection-key.ts';
 import type { Replica } from '../../src/core/replica.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';

@@ -1,6 +1,6 @@
 import { isMacClient, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
-import type { AppliedState, GuestRequests, Reader, Rollout } from '../../src/client/delivery.ts';
+import type { AppliedState, GuestRequests, Reader, Rollout } from '../../src/client/vm/delivery.ts';
 import type { Replica } from '../../src/core/replica.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/core/settings.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';

@@ -1,7 +1,7 @@
 import type { Version } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
-import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import {

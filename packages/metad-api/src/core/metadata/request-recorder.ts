@@ -1,5 +1,5 @@
 import type { Claim } from '../../client/claim.ts';
-import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Checked } from '../http/problem.ts';

@@ -1,8 +1,8 @@
 import type { z } from 'zod';
 import type { AccessRule, Change, Refusal } from '../../client/documents.ts';
-import type { BootFile } from '../../client/managed-hosts.ts';
 import type { Mapping } from '../../client/managed-records.ts';
 import type { Remedy } from '../../client/problem-details.ts';
+import type { BootFile } from '../../client/vm/managed-hosts.ts';
 
 // Each schema of a JSON body is tied to a type of the typed client with `satisfies ShapeOf<…>`, so `tsc` fails if only one
 // side changes. The types in this file cover the cases in which the plain `ShapeOf` of `schemas.ts` does not fit.

@@ -8,7 +8,7 @@ import type {
   BatchOperation,
   BatchPatch,
 } from '../../client/documents.ts';
-import type { HostPatch } from '../../client/managed-hosts.ts';
+import type { HostPatch } from '../../client/vm/managed-hosts.ts';
 import { allows } from '../../core/credentials/credential.ts';
 import { atItem, badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { readRange } from '../../core/http/range.ts';

@@ -1,7 +1,7 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { Reach } from '../../client/delivery.ts';
 import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
+import type { Reach } from '../../client/vm/delivery.ts';
 import type { Identity } from '../../core/credentials/credential.ts';
 import { ok } from '../../core/http/problem.ts';
 import { detailsOf, textOf, type Warning } from '../../core/http/warning-list.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { Issuer, SigningAlgorithm } from '@metad/kv-store/internal/vm';
-import { backdatingSeconds } from '../../client/backdating.ts';
+import { backdatingSeconds } from '../../client/vm/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../../core/http/problem.ts';
 import { UNCONFIRMED_RESTORE, unconfirmedRestoreIn } from '../records/restore-hold.ts';
 

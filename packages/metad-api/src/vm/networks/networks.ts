@@ -2,14 +2,15 @@ import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/inte
 import { SESSION_MODES, UNSET_NETWORK } from '@metad/kv-store/internal/vm';
 import { PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
-import type { NetworkSettings, SessionMode } from '../../client/managed-records.ts';
 import {
   MAX_COUNT,
   MAX_LAG_SECONDS,
   MAX_LISTED_PROFILES,
   MAX_PROXIES,
   NETWORK_SETTINGS,
-} from '../../client/network-settings.ts';
+  type NetworkSettings,
+  type SessionMode,
+} from '../../client/vm/network-settings.ts';
 import { isAddressRange } from '../../core/http/ip-address.ts';
 import { isAmong, PrefixSet, prefixLengthOf } from '../../core/http/prefix-set.ts';
 import type { Problem } from '../../core/http/problem.ts';

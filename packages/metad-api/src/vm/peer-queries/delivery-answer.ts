@@ -1,8 +1,8 @@
 import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS, type Claim } from '../../client/claim.ts';
-import type { UnresponsiveNode } from '../../client/delivery.ts';
-import { type NetworkGuests, REFUSAL_CAUSES } from '../../client/delivery-guests.ts';
+import type { UnresponsiveNode } from '../../client/vm/delivery.ts';
+import { type NetworkGuests, REFUSAL_CAUSES } from '../../client/vm/delivery-guests.ts';
 import type { Checked } from '../../core/http/problem.ts';
 import { documentAnswer } from '../../core/manage/base/common.ts';
 import { documentOf } from '../../core/render/document.ts';

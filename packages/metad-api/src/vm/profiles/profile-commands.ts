@@ -1,7 +1,7 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { profilePathOf } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import type { ManagedProfile, ProfileBody } from '../../client/managed-profiles.ts';
+import type { ManagedProfile, ProfileBody } from '../../client/vm/managed-profiles.ts';
 import { badRequest, type Checked, detailed, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import { dataTree } from '../../core/manage/commands/data-tree.ts';
 import { type LeafLimits, writeTree } from '../../core/manage/commands/tree-commands.ts';

@@ -3,7 +3,7 @@ import type { ContentCommand } from '@metad/kv-store';
 import { type StateView, segmentsOf } from '@metad/kv-store/internal';
 import { bootPathOf, profilePathOf } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import type { ManagedProfile } from '../../client/managed-profiles.ts';
+import type { ManagedProfile } from '../../client/vm/managed-profiles.ts';
 import { allows } from '../../core/credentials/credential.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';

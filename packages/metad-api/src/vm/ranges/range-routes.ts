@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand } from '@metad/kv-store';
 import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { ManagedRange, RangeSettings } from '../../client/managed-records.ts';
+import type { ManagedRange, RangeSettings } from '../../client/vm/managed-networks.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { canonicalRange, readRange } from '../../core/http/range.ts';

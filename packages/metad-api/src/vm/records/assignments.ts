@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Precondition, Setting } from '@metad/kv-store';
 import type { SettingsReader } from '@metad/kv-store/internal';
-import { type AssignedNetwork, segmentName } from '../../client/gateway-assignments.ts';
+import { type AssignedNetwork, segmentName } from '../../client/vm/gateway-assignments.ts';
 
 // Stores what the cluster assigns to its gateways: networks on segments (bridges or VLANs), and preferred nodes.
 //

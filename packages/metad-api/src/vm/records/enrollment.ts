@@ -6,7 +6,7 @@ import {
   lowerAscii,
   MAX_HOST_PROFILES,
 } from '@metad/kv-store/internal/vm';
-import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import {
   accessOfNic,
   findHostOfVm,

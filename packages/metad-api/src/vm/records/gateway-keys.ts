@@ -2,7 +2,7 @@ import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import type { SettingsReader } from '@metad/kv-store/internal';
 import { GATEWAY_FLAG_SETTING } from '@metad/kv-store/internal/vm';
-import type { AssignedNetwork } from '../../client/gateway-assignments.ts';
+import type { AssignedNetwork } from '../../client/vm/gateway-assignments.ts';
 import { restoredAssignments } from './assignments.ts';
 import { TENANT_RECORDS } from './tenant-rule.ts';
 

@@ -1,6 +1,6 @@
 import { SESSION_MODES } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import { type HostMemberChanges, mapMembers } from '../../client/host-members.ts';
+import { type HostMemberChanges, mapMembers } from '../../client/vm/host-members.ts';
 import type { ShapeOf } from '../../core/routing/schemas.ts';
 
 const MODE = z.enum(SESSION_MODES);

@@ -1,7 +1,7 @@
 import type { Version } from '@metad/kv-store';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { type HostRecord, hostsWithUuid, tenantOfNetwork, type VmFacts } from '@metad/kv-store/internal/vm';
-import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import { addressOf } from '../../core/http/client-name.ts';
 import { createMark, type MarkContext, tenantBeforeRestore } from './tenant-mark.ts';
 

@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store/internal';
 import { addressMembers, type Reported } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import type { HostReport } from '../../client/managed-reports.ts';
+import type { HostReport } from '../../client/vm/managed-reports.ts';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
 import {
   addReadRoute,

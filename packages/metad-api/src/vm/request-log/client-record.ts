@@ -1,5 +1,5 @@
 import type { Claim } from '../../client/claim.ts';
-import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import { type CompactSet, itemsOf } from '../../core/compact-set.ts';
 import type { OpenRequest } from '../../core/metadata/request-recorder.ts';
 import { isSourcePath } from '../../core/view/cloud-init.ts';

@@ -1,5 +1,5 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
-import type { RefusalCause } from '../../client/delivery-guests.ts';
+import type { RefusalCause } from '../../client/vm/delivery-guests.ts';
 import type { ApiRequest } from '../../core/http/api-request.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
 import type { Caller } from '../../core/view/caller.ts';

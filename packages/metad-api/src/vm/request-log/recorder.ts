@@ -1,5 +1,5 @@
 import { claimedVersion } from '../../client/claim.ts';
-import { describeRefusal } from '../../client/not-enrolled.ts';
+import { describeRefusal } from '../../client/vm/not-enrolled.ts';
 import { withItem, withoutItem } from '../../core/compact-set.ts';
 import { type Answer, reportsFault } from '../../core/http/answer.ts';
 import type { ApiRequest } from '../../core/http/api-request.ts';

@@ -1,4 +1,4 @@
-import type { RefusalCause } from '../../client/delivery-guests.ts';
+import type { RefusalCause } from '../../client/vm/delivery-guests.ts';
 
 /** A guest is treated as served or refused for this long after its last request. */
 export const RECENT_MS = 10 * 60_000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { GuestRequests } from '../../../src/client/index.ts';
-import { enrollmentAdvice } from '../../../src/client/not-enrolled.ts';
+import { enrollmentAdvice } from '../../../src/client/vm/not-enrolled.ts';
 import { WARNING_HEADER } from '../../../src/core/http/headers.ts';
 import { guestNameOf, hostnameOf } from '../../../src/vm/records/enrollment.ts';
 import {

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test, vi } from 'vitest';
-import type { GatewayStatusList } from '../../../src/client/managed-gateways.ts';
+import type { GatewayStatusList } from '../../../src/client/vm/managed-gateways.ts';
 import { WARNING_HEADER } from '../../../src/core/http/headers.ts';
 import { gatewayFlag, restoredGatewayKeys } from '../../../src/vm/records/gateway-keys.ts';
 import { TENANT_RECORDS } from '../../../src/vm/records/tenant-rule.ts';

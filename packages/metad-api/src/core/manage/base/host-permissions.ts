@@ -12,7 +12,7 @@ import {
   type RegistryCommand,
 } from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
-import { HOST_MEMBERS } from '../../../client/host-members.ts';
+import { HOST_MEMBERS } from '../../../client/vm/host-members.ts';
 import type { Need } from '../../credentials/permission.ts';
 
 // The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same

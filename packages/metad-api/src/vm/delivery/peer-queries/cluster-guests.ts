@@ -1,5 +1,5 @@
-import type { UnresponsiveNode } from '../../../client/delivery.ts';
-import type { RefusalCause } from '../../../client/delivery-guests.ts';
+import type { UnresponsiveNode } from '../../../client/vm/delivery.ts';
+import type { RefusalCause } from '../../../client/vm/delivery-guests.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import {
   ANSWER_TOO_LONG,

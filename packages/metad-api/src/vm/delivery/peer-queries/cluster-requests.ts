@@ -1,5 +1,5 @@
-import type { UnresponsiveNode } from '../../../client/delivery.ts';
-import { describeRefusal, isKnownRefusal, type NotEnrolled } from '../../../client/not-enrolled.ts';
+import type { UnresponsiveNode } from '../../../client/vm/delivery.ts';
+import { describeRefusal, isKnownRefusal, type NotEnrolled } from '../../../client/vm/not-enrolled.ts';
 import {
   MALFORMED_ANSWER,
   type Members,

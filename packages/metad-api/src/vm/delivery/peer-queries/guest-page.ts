@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { REFUSAL_CAUSES, type RefusalCause } from '../../../client/delivery-guests.ts';
+import { REFUSAL_CAUSES, type RefusalCause } from '../../../client/vm/delivery-guests.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
 import { parseWithSchema } from '../../peer-queries/parse-json.ts';
 import { COUNT, NAME } from '../../peer-queries/peer-query.ts';

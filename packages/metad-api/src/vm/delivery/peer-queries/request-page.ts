@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CLAIM_STEPS, claimedVersion } from '../../../client/claim.ts';
-import type { NotEnrolled } from '../../../client/not-enrolled.ts';
+import type { NotEnrolled } from '../../../client/vm/not-enrolled.ts';
 import { itemsOf } from '../../../core/compact-set.ts';
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';

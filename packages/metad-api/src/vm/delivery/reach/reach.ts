@@ -1,6 +1,6 @@
 import type { Operations } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
-import type { Reach } from '../../../client/delivery.ts';
+import type { Reach } from '../../../client/vm/delivery.ts';
 import { type Checked, detailed, type MessageWithDetails, ok } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';
 import type { RequestVariables } from '../../../core/routing/context.ts';

@@ -6,7 +6,7 @@ import {
   PROFILES,
   type RegistryView,
 } from '@metad/kv-store/internal/vm';
-import type { Reader } from '../../../client/delivery.ts';
+import type { Reader } from '../../../client/vm/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { BY_PROFILE } from '../../../core/view/access.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';

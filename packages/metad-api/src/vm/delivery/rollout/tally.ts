@@ -1,4 +1,4 @@
-import type { AppliedState, RolloutHost } from '../../../client/delivery.ts';
+import type { AppliedState, RolloutHost } from '../../../client/vm/delivery.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import type { CheckResult } from './machine-check.ts';
 

@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { FleetActivity, FleetCounts, HostActivity } from '../../../client/delivery-activity.ts';
+import type { FleetActivity, FleetCounts, HostActivity } from '../../../client/vm/delivery-activity.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import {
   addReadRoute,

@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { ROOT } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
-import type { GuestCounts, NetworkGuests, StateTally } from '../../../client/delivery-guests.ts';
+import type { GuestCounts, NetworkGuests, StateTally } from '../../../client/vm/delivery-guests.ts';
 import { ok } from '../../../core/http/problem.ts';
 import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import type { Reader } from '../../../client/delivery.ts';
+import type { Reader } from '../../../client/vm/delivery.ts';
 import { ok } from '../../../core/http/problem.ts';
 import {
   addReadRoute,

@@ -1,8 +1,8 @@
 import { createRoute } from '@hono/zod-openapi';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
-import { describeRefusal } from '../../../client/not-enrolled.ts';
+import type { GuestRequest, GuestRequests } from '../../../client/vm/delivery.ts';
+import { describeRefusal } from '../../../client/vm/not-enrolled.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { documentResponses, LIMIT, READ_QUERY } from '../../../core/manage/base/common.ts';

@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
-import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/delivery.ts';
+import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/vm/delivery.ts';
 import { badOption, badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
 import {
   documentResponses,

@@ -1,5 +1,5 @@
 import type { StateView } from '@metad/kv-store/internal';
-import type { HostStanding } from '../../../client/delivery-states.ts';
+import type { HostStanding } from '../../../client/vm/delivery-states.ts';
 import { stepwise } from '../../../core/scheduler.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';

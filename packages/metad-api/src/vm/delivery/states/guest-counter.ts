@@ -1,5 +1,5 @@
-import type { GuestCounts, NetworkGuests } from '../../../client/delivery-guests.ts';
-import type { FleetStates, StateCounts } from '../../../client/delivery-states.ts';
+import type { GuestCounts, NetworkGuests } from '../../../client/vm/delivery-guests.ts';
+import type { FleetStates, StateCounts } from '../../../client/vm/delivery-states.ts';
 import { stepwise } from '../../../core/scheduler.ts';
 import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';

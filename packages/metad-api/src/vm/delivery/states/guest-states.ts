@@ -1,5 +1,5 @@
-import type { UnresponsiveNode } from '../../../client/delivery.ts';
-import type { HostStanding, StateFilter } from '../../../client/delivery-states.ts';
+import type { UnresponsiveNode } from '../../../client/vm/delivery.ts';
+import type { HostStanding, StateFilter } from '../../../client/vm/delivery-states.ts';
 import { stepwise } from '../../../core/scheduler.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';

@@ -1,7 +1,7 @@
 import type { StateView } from '@metad/kv-store/internal';
 import { type HostRecord, lowerAscii } from '@metad/kv-store/internal/vm';
-import type { RosterOptions } from '../../../client/delivery-states.ts';
 import type { PageOptions } from '../../../client/managed-records.ts';
+import type { RosterOptions } from '../../../client/vm/delivery-states.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';

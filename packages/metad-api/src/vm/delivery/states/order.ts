@@ -1,9 +1,14 @@
-import type { HostStanding, RosterHost, RosterOptions, RosterSort } from '../../../client/delivery-states.ts';
+import type {
+  HostStanding,
+  RosterHost,
+  RosterOptions,
+  RosterSort,
+} from '../../../client/vm/delivery-states.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 
 // The sort orders of the host list (`/v1/roster`). The console sorts an export in the same way.
 
-export { HOST_LIST_SORTS, STATE_FILTERS } from '../../../client/delivery-states.ts';
+export { HOST_LIST_SORTS, STATE_FILTERS } from '../../../client/vm/delivery-states.ts';
 
 /** The position of a host in the list: a text for the sorted column, and the name, which breaks ties. */
 export type SortKey = readonly [key: string, name: string];

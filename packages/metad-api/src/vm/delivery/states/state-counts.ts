@@ -1,6 +1,6 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { ClaimStep } from '../../../client/claim.ts';
-import type { RefusalCause, StateTally } from '../../../client/delivery-guests.ts';
+import type { RefusalCause, StateTally } from '../../../client/vm/delivery-guests.ts';
 import { NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';

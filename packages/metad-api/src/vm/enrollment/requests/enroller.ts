@@ -1,8 +1,8 @@
 import { writeOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { EnrollHost } from '@metad/kv-store/internal/vm';
-import type { EnrollmentRefusal } from '../../../client/not-enrolled.ts';
-import { describeRefusal } from '../../../client/not-enrolled.ts';
+import type { EnrollmentRefusal } from '../../../client/vm/not-enrolled.ts';
+import { describeRefusal } from '../../../client/vm/not-enrolled.ts';
 import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
 import { type Problem, unavailable } from '../../../core/http/problem.ts';
 import type { PendingResponse } from '../../../core/metadata/pending-response.ts';

@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import type { OrphanList } from '../../../client/managed-hosts.ts';
+import type { OrphanList } from '../../../client/vm/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse, STOPPING, tooManyRequests } from '../../../core/http/problem.ts';
 import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';

@@ -4,7 +4,7 @@ import {
   MAX_SEGMENTS,
   segmentName,
   specOf,
-} from '../../../client/gateway-assignments.ts';
+} from '../../../client/vm/gateway-assignments.ts';
 import {
   type Assignee,
   type Assignments,

@@ -6,7 +6,7 @@ import {
   type AssignmentResult,
   type SkippedGateway,
   specOf,
-} from '../../../client/gateway-assignments.ts';
+} from '../../../client/vm/gateway-assignments.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
 import {
   type Assignments,

@@ -7,7 +7,7 @@ import {
   BRIDGE_PATTERN,
   MAX_SEGMENTS,
   MAX_VLAN,
-} from '../../../client/gateway-assignments.ts';
+} from '../../../client/vm/gateway-assignments.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
 import { MAX_GATEWAY_KEYS } from '../../records/gateway-keys.ts';

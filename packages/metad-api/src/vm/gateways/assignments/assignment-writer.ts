@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { AssignmentChange } from '../../../client/gateway-assignments.ts';
+import type { AssignmentChange } from '../../../client/vm/gateway-assignments.ts';
 import { storedKeyOf } from '../../../core/credentials/write-admission.ts';
 import { unavailable } from '../../../core/http/problem.ts';
 import { documentAnswer } from '../../../core/manage/base/common.ts';

@@ -1,5 +1,9 @@
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { type AssignedNetwork, type AssignmentChange, specOf } from '../../../client/gateway-assignments.ts';
+import {
+  type AssignedNetwork,
+  type AssignmentChange,
+  specOf,
+} from '../../../client/vm/gateway-assignments.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { maskOf, segmentId } from '../../records/assignments.ts';
 import { accessOf } from '../../records/gateway-access.ts';

@@ -1,4 +1,4 @@
-import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
+import { type AssignedNetwork, segmentName } from '../../../client/vm/gateway-assignments.ts';
 import type { Problem } from '../../../core/http/problem.ts';
 import { type Assignments, explainAlias, segmentId } from '../../records/assignments.ts';
 import type { GatewayKey } from '../../records/gateway-keys.ts';

@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
-import { ASSIGNMENT_STATES, type AssignmentStatus } from '../../../client/gateway-assignments.ts';
+import { DRIVE_STATES } from '../../../client/vm/delivery-vms.ts';
+import { ASSIGNMENT_STATES, type AssignmentStatus } from '../../../client/vm/gateway-assignments.ts';
 import {
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,
@@ -11,7 +11,7 @@ import {
   type GatewayStatus,
   type GatewayStatusList,
   type NetworkEnrollment,
-} from '../../../client/managed-gateways.ts';
+} from '../../../client/vm/managed-gateways.ts';
 import { ok } from '../../../core/http/problem.ts';
 import { documentResponses, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';

@@ -1,7 +1,7 @@
 import { type HostRecord, lowerAscii } from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
-import type { HostCondition } from '../../../client/delivery-vms.ts';
-import { hostArgument } from '../../../client/not-enrolled.ts';
+import type { HostCondition } from '../../../client/vm/delivery-vms.ts';
+import { hostArgument } from '../../../client/vm/not-enrolled.ts';
 import { quote } from '../../../core/render/quote.ts';
 import type { SeenVm } from './vm-index.ts';
 

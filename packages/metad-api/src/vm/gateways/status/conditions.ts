@@ -1,6 +1,6 @@
 import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { type HostRecord, hostsWithUuid, lowerAscii, tenantOfNetwork } from '@metad/kv-store/internal/vm';
-import type { HostCondition } from '../../../client/delivery-vms.ts';
+import type { HostCondition } from '../../../client/vm/delivery-vms.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import { isServed, tenantOfHost } from '../../records/tenant-rule.ts';

@@ -1,6 +1,6 @@
 import type { StateView } from '@metad/kv-store/internal';
 import type { EnrolledCounts } from '@metad/kv-store/internal/vm';
-import type { GatewayNic } from '../../../client/managed-gateways.ts';
+import type { GatewayNic } from '../../../client/vm/managed-gateways.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';

@@ -2,7 +2,7 @@ import {
   GATEWAY_PROBLEMS,
   type GatewayProblem,
   type GatewayProblemKind,
-} from '../../../client/managed-gateways.ts';
+} from '../../../client/vm/managed-gateways.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { type GatewayContacts, type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';

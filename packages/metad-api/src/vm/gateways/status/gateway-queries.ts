@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { UnresponsiveNode } from '../../../client/delivery.ts';
+import type { UnresponsiveNode } from '../../../client/vm/delivery.ts';
 import { isInvited, type Replica } from '../../../core/replica.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
-import { MAX_SEGMENTS } from '../../../client/gateway-assignments.ts';
+import { DRIVE_STATES } from '../../../client/vm/delivery-vms.ts';
+import { MAX_SEGMENTS } from '../../../client/vm/gateway-assignments.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { parseWithSchema } from '../../peer-queries/parse-json.ts';
 import type { GatewayAccess } from '../../records/gateway-access.ts';

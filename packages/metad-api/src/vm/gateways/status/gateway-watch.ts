@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Setting, writeOf } from '@metad/kv-store';
 import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
-import type { AssignmentStatus } from '../../../client/gateway-assignments.ts';
+import type { AssignmentStatus } from '../../../client/vm/gateway-assignments.ts';
 import type {
   GatewayDetails,
   GatewayState,
   GatewayStatus,
   GatewayStatusList,
-} from '../../../client/managed-gateways.ts';
+} from '../../../client/vm/managed-gateways.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
 import { clusterTimeOf, isInvited } from '../../../core/replica.ts';
 import { stepwise } from '../../../core/scheduler.ts';

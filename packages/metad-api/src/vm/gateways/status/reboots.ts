@@ -1,6 +1,6 @@
 import type { StateView } from '@metad/kv-store/internal';
 import type { HostRecord } from '@metad/kv-store/internal/vm';
-import type { HostVm, RebootState } from '../../../client/delivery-vms.ts';
+import type { HostVm, RebootState } from '../../../client/vm/delivery-vms.ts';
 import { fileReader } from '../../boot-files/boot-files.ts';
 import { isForOtherAgent } from '../../boot-files/user-data/other-agents.ts';
 import type { GatewayContacts, Vm } from './gateway-contacts.ts';

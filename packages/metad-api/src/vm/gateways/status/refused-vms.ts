@@ -1,7 +1,7 @@
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { DEFAULT_ENROLL_LIMIT, type EnrolledCounts } from '@metad/kv-store/internal/vm';
-import type { NetworkEnrollment } from '../../../client/managed-gateways.ts';
-import { enrollmentAdvice } from '../../../client/not-enrolled.ts';
+import type { NetworkEnrollment } from '../../../client/vm/managed-gateways.ts';
+import { enrollmentAdvice } from '../../../client/vm/not-enrolled.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { type Networks, readNetwork } from '../../networks/networks.ts';

@@ -1,6 +1,6 @@
 import type { StateView } from '@metad/kv-store/internal';
 import { tenantOfNetwork } from '@metad/kv-store/internal/vm';
-import { type AssignedNetwork, segmentName } from '../../../client/gateway-assignments.ts';
+import { type AssignedNetwork, segmentName } from '../../../client/vm/gateway-assignments.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { segmentId } from '../../records/assignments.ts';
 import type { GatewayReport } from './gateway-report.ts';

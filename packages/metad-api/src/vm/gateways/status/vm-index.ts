@@ -1,4 +1,4 @@
-import type { DriveState } from '../../../client/delivery-vms.ts';
+import type { DriveState } from '../../../client/vm/delivery-vms.ts';
 import { Groups } from '../../../core/compact-set.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
 import { MAX_ITEMS_PER_VM } from '../../records/gateways.ts';

@@ -3,9 +3,9 @@ import { isMacClient } from '@metad/kv-store/internal';
 import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal/vm';
 import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
-import { type HostMemberChanges, mapMembers } from '../../../client/host-members.ts';
-import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../../client/managed-hosts.ts';
 import type { Grant } from '../../../client/managed-records.ts';
+import { type HostMemberChanges, mapMembers } from '../../../client/vm/host-members.ts';
+import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../../client/vm/managed-hosts.ts';
 import {
   canonicalClient,
   clientInAnySpelling,

@@ -12,9 +12,9 @@ import {
   type SessionMode,
 } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import { CONDITION_CODES, DRIVE_STATES, type HostCondition } from '../../../client/delivery-vms.ts';
-import type { HostMembers } from '../../../client/host-members.ts';
-import type { Enrolled, HostIdentity, ManagedHost, UnnamedClient } from '../../../client/managed-hosts.ts';
+import { CONDITION_CODES, DRIVE_STATES, type HostCondition } from '../../../client/vm/delivery-vms.ts';
+import type { HostMembers } from '../../../client/vm/host-members.ts';
+import type { Enrolled, HostIdentity, ManagedHost, UnnamedClient } from '../../../client/vm/managed-hosts.ts';
 import { type Checked, ok, refuse, tooLarge } from '../../../core/http/problem.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../../../core/manage/commands/grant.ts';
 import { noSuchHost } from '../../../core/manage/write/conflicts.ts';

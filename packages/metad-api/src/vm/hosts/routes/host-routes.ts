@@ -3,7 +3,7 @@ import type { ContentCommand, Version } from '@metad/kv-store';
 import { ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { dataPathOf, hostsToRegister } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
-import type { ManagedHost } from '../../../client/managed-hosts.ts';
+import type { ManagedHost } from '../../../client/vm/managed-hosts.ts';
 import { allows } from '../../../core/credentials/credential.ts';
 import type { Answer } from '../../../core/http/answer.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';

@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
-import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
+import { REFUSAL_CAUSES } from '../../../client/vm/delivery-guests.ts';
 import {
   type FleetStates,
   HOST_LIST_SORTS,
@@ -12,9 +12,9 @@ import {
   type RosterPage,
   STATE_FILTERS,
   type StateCounts,
-} from '../../../client/delivery-states.ts';
-import { DRIVE_STATES, type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
-import type { ManagedHost } from '../../../client/managed-hosts.ts';
+} from '../../../client/vm/delivery-states.ts';
+import { DRIVE_STATES, type HostVm, REBOOT_STATES } from '../../../client/vm/delivery-vms.ts';
+import type { ManagedHost } from '../../../client/vm/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import {

@@ -12,7 +12,7 @@ import type {
   IssuerSettings,
   ManagedKey,
   RotationBody,
-} from '../../../client/managed-identity.ts';
+} from '../../../client/vm/managed-identity.ts';
 import { answerOf } from '../../../core/http/answer.ts';
 import { badRequest, type Problem } from '../../../core/http/problem.ts';
 import {

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
-import type { Reader } from '../../../../src/client/delivery.ts';
+import type { Reader } from '../../../../src/client/vm/delivery.ts';
 import { Cursors } from '../../../support/large-tree.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';

@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { AppliedState, Rollout } from '../../../../src/client/delivery.ts';
+import type { AppliedState, Rollout } from '../../../../src/client/vm/delivery.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { settle, versionOf } from '../../../support/test-node.ts';

@@ -3,7 +3,7 @@ import { isAtOrBelow } from '@metad/kv-store/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
-import type { Rollout } from '../../../../src/client/delivery.ts';
+import type { Rollout } from '../../../../src/client/vm/delivery.ts';
 import { REQUEST_LIMITS } from '../../../../src/vm/request-log/quota.ts';
 import { ModelAgent } from '../../../support/model-agent.ts';
 import { ModelGuests, markOf } from '../../../support/model-guests.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { FleetActivity, FleetCounts } from '../../../../src/client/delivery-activity.ts';
 import type { HistoryPage } from '../../../../src/client/documents.ts';
-import type { ManagedHost } from '../../../../src/client/managed-hosts.ts';
+import type { FleetActivity, FleetCounts } from '../../../../src/client/vm/delivery-activity.ts';
+import type { ManagedHost } from '../../../../src/client/vm/managed-hosts.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 
 function addHosts(node: ObservedNode, hosts: Readonly<Record<string, readonly string[]>>): Promise<number> {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { GuestCounts } from '../../../../src/client/delivery-guests.ts';
 import type { Explanation } from '../../../../src/client/documents.ts';
+import type { GuestCounts } from '../../../../src/client/vm/delivery-guests.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { NEUTRON_SECRET, PROXY, viaNeutron, viaProxy } from '../../../support/tenant-node.ts';
 import { type Sent, settle } from '../../../support/test-node.ts';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
-import type { OrphanList } from '../../../../src/client/managed-hosts.ts';
+import type { OrphanList } from '../../../../src/client/vm/managed-hosts.ts';
 import { ok } from '../../../../src/core/http/problem.ts';
 import {
   type Asking,

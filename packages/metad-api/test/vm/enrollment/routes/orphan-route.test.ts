@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { OrphanList } from '../../../../src/client/managed-hosts.ts';
+import type { OrphanList } from '../../../../src/client/vm/managed-hosts.ts';
 import { EnrollingCluster, nicOf, reportOf, uuidOf, vmOf } from '../../../support/enrolling-cluster.ts';
 import type { Hypervisor } from '../../../support/gateway-cluster.ts';
 import { settle, versionOf } from '../../../support/test-node.ts';

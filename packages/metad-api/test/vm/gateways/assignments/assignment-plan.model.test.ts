@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
-import { segmentName } from '../../../../src/client/gateway-assignments.ts';
+import { segmentName } from '../../../../src/client/vm/gateway-assignments.ts';
 import { AssigningCluster } from '../../../support/assigning-cluster.ts';
 import type { Hypervisor } from '../../../support/gateway-cluster.ts';
 

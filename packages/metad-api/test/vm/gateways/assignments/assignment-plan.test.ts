@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
-import { MAX_SEGMENTS } from '../../../../src/client/gateway-assignments.ts';
+import { MAX_SEGMENTS } from '../../../../src/client/vm/gateway-assignments.ts';
 import { storedGatewayKey } from '../../../../src/vm/records/gateway-keys.ts';
 import { QUERY_HEADER } from '../../../../src/vm/records/gateway-protocol.ts';
 import { AssigningCluster, MAC } from '../../../support/assigning-cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AssignedNetwork } from '../../../../src/client/gateway-assignments.ts';
+import type { AssignedNetwork } from '../../../../src/client/vm/gateway-assignments.ts';
 import { UUID_HEADER } from '../../../../src/vm/records/gateway-protocol.ts';
 import { AssigningCluster, MAC } from '../../../support/assigning-cluster.ts';
 import { TICK_MS } from '../../../support/gateway-cluster.ts';

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { GatewayListBody } from '../../../../src/client/managed-gateways.ts';
+import type { GatewayListBody } from '../../../../src/client/vm/managed-gateways.ts';
 import { GatewayNode, newGatewayKey } from '../../../support/gateway-node.ts';
 
 const keysOf = async (node: GatewayNode, name: string): Promise<string[]> =>

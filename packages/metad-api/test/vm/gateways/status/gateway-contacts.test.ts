@@ -1,6 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
-import type { RosterPage } from '../../../../src/client/delivery-states.ts';
+import type { RosterPage } from '../../../../src/client/vm/delivery-states.ts';
 import { storedGatewayKey } from '../../../../src/vm/records/gateway-keys.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { addGateway, connectGateway, guideVm, VM_UUID } from '../../../support/test-gateway.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Rollout } from '../../../../src/client/delivery.ts';
-import type { RosterPage } from '../../../../src/client/delivery-states.ts';
+import type { Rollout } from '../../../../src/client/vm/delivery.ts';
+import type { RosterPage } from '../../../../src/client/vm/delivery-states.ts';
 import { restoredGatewayKeys } from '../../../../src/vm/records/gateway-keys.ts';
 import { GatewayCluster, LEARNER, NODES, TICK_MS } from '../../../support/gateway-cluster.ts';
 import { guideVm, HEALTHY, VM_UUID } from '../../../support/test-gateway.ts';

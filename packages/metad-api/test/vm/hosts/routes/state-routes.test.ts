@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { FleetStates, RosterHost, RosterPage } from '../../../../src/client/delivery-states.ts';
+import type { FleetStates, RosterHost, RosterPage } from '../../../../src/client/vm/delivery-states.ts';
 import { SharedResult } from '../../../../src/vm/delivery/states/shared-result.ts';
 import { Cursors } from '../../../support/large-tree.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';

@@ -1,13 +1,13 @@
-import { checkOptions } from './checks.ts';
-import { segmentOf, targetOf } from './exchange.ts';
-import { isRecords, isString, nullable, shapeOf } from './guards.ts';
+import { checkOptions } from '../checks.ts';
+import { segmentOf, targetOf } from '../exchange.ts';
+import { isRecords, isString, nullable, shapeOf } from '../guards.ts';
 import {
   expectDocument,
   type ManageCalls,
   type ManageReadOptions,
   type WriteOptions,
   type WriteResult,
-} from './manage-call.ts';
+} from '../manage-call.ts';
 
 export type SigningAlgorithm = 'RS256' | 'ES256';
 

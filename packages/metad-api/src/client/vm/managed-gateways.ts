@@ -1,8 +1,18 @@
-import type { CallOptions } from './call.ts';
-import { check, checkOptions, FIELDS } from './checks.ts';
+import type { CallOptions } from '../call.ts';
+import { check, checkOptions, FIELDS } from '../checks.ts';
+import { segmentOf, targetOf } from '../exchange.ts';
+import { isNumber, isString, listOf, shapeOf } from '../guards.ts';
+import {
+  expectDocument,
+  type ManageCalls,
+  type ManageReadOptions,
+  type WriteOptions,
+  type WriteResult,
+} from '../manage-call.ts';
+import { MetadError } from '../metad-error.ts';
+import { pause } from '../node-ring.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import type { DriveState } from './delivery-vms.ts';
-import { segmentOf, targetOf } from './exchange.ts';
 import type {
   AssignedNetwork,
   AssignmentChange,
@@ -10,16 +20,6 @@ import type {
   AssignmentStatus,
   SkippedGateway,
 } from './gateway-assignments.ts';
-import { isNumber, isString, listOf, shapeOf } from './guards.ts';
-import {
-  expectDocument,
-  type ManageCalls,
-  type ManageReadOptions,
-  type WriteOptions,
-  type WriteResult,
-} from './manage-call.ts';
-import { MetadError } from './metad-error.ts';
-import { pause } from './node-ring.ts';
 
 /** One key of a gateway. A gateway is listed twice while its key is rotated. */
 export interface ManagedGatewayKey {

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { ManageCalls } from '../../src/client/manage-call.ts';
-import { ManagedGateways } from '../../src/client/managed-gateways.ts';
-import { AssigningCluster } from '../support/assigning-cluster.ts';
+import type { ManageCalls } from '../../../src/client/manage-call.ts';
+import { ManagedGateways } from '../../../src/client/vm/managed-gateways.ts';
+import { AssigningCluster } from '../../support/assigning-cluster.ts';
 
 const RED = { network: 'red', bridge: 'br' };
 const clientOf = (ask: ManageCalls['ask']) => new ManagedGateways({ ask } as ManageCalls);

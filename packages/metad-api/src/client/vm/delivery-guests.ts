@@ -1,6 +1,6 @@
-import type { ClaimStep } from './claim.ts';
+import type { ClaimStep } from '../claim.ts';
+import { isRecords, shapeOf } from '../guards.ts';
 import type { UnresponsiveNode } from './delivery.ts';
-import { isRecords, shapeOf } from './guards.ts';
 
 /**
  * The causes for which the metadata port refuses a guest.

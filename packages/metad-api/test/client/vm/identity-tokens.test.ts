@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MetadClient } from '../../src/client/index.ts';
+import { MetadClient } from '../../../src/client/index.ts';
 
 /** A node whose tokens last 300 seconds by a wrong clock, and a client whose time passes only when a test says so. */
 async function open() {

@@ -1,9 +1,9 @@
-import type { ClaimStep } from './claim.ts';
+import type { ClaimStep } from '../claim.ts';
+import type { PageOptions } from '../managed-records.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import type { RefusalCause } from './delivery-guests.ts';
 import type { HostVm, RebootState } from './delivery-vms.ts';
 import type { ManagedHost } from './managed-hosts.ts';
-import type { PageOptions } from './managed-records.ts';
 
 // The types of the host list (`/v1/roster`) and of the counts by state (`/v1/states`). In the public names, "roster" means
 // the host list, "standing" the status of a host, and "surveyed" the time at which all members were queried. "Silent" has

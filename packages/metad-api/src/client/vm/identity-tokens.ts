@@ -1,12 +1,12 @@
-import { type AttemptResult, classifyProblem, documentOf, done, unusable } from './answer.ts';
+import { type AttemptResult, classifyProblem, documentOf, done, unusable } from '../answer.ts';
+import { type CallOptions, call } from '../call.ts';
+import { jsonOf } from '../checks.ts';
+import type { Connection } from '../connection.ts';
+import type { NodeAnswer } from '../exchange.ts';
+import { isRecord } from '../guards.ts';
+import { MetadError } from '../metad-error.ts';
 import { backdatingSeconds } from './backdating.ts';
-import { type CallOptions, call } from './call.ts';
-import { jsonOf } from './checks.ts';
-import type { Connection } from './connection.ts';
-import type { NodeAnswer } from './exchange.ts';
-import { isRecord } from './guards.ts';
 import type { SigningAlgorithm } from './managed-identity.ts';
-import { MetadError } from './metad-error.ts';
 
 export interface IdentityTokenOptions extends CallOptions {
   /** The signing algorithm. Default: the first algorithm that the cluster allows. */

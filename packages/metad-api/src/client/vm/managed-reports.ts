@@ -1,5 +1,5 @@
-import { isString, isStrings, nullable, shapeOf } from './guards.ts';
-import type { ManagedRecords } from './managed-records.ts';
+import { isString, isStrings, nullable, shapeOf } from '../guards.ts';
+import type { ManagedRecords } from '../managed-records.ts';
 
 interface Origin {
   /** ISO 8601. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { enrollmentAdvice } from '../../src/client/not-enrolled.ts';
+import { enrollmentAdvice } from '../../../src/client/vm/not-enrolled.ts';
 
 test.for(['ofLaterRelease', 'constructor'])("the unknown code %s is shown in the node's words", (cause) => {
   const advice = enrollmentAdvice({ notEnrolled: { cause }, reason: 'not enrolled: it is new; wait' });

@@ -1,12 +1,12 @@
-import { AMOUNT, check, checkOptions, FLAG, TEXTS, VERSION } from './checks.ts';
-import type { Claim } from './claim.ts';
-import { targetOf } from './exchange.ts';
-import { isBoolean, isRecord, isRecords, isStrings, isTextOrNull, listOf, shapeOf } from './guards.ts';
-import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
-import type { Page, PageOptions } from './managed-records.ts';
-import { MetadError } from './metad-error.ts';
+import { AMOUNT, check, checkOptions, FLAG, TEXTS, VERSION } from '../checks.ts';
+import type { Claim } from '../claim.ts';
+import { targetOf } from '../exchange.ts';
+import { isBoolean, isRecord, isRecords, isStrings, isTextOrNull, listOf, shapeOf } from '../guards.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions } from '../manage-call.ts';
+import type { Page, PageOptions } from '../managed-records.ts';
+import { MetadError } from '../metad-error.ts';
+import { explainMissingRoute, unsupported } from '../releases.ts';
 import type { NotEnrolled } from './not-enrolled.ts';
-import { explainMissingRoute, unsupported } from './releases.ts';
 
 // Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
 // metadata ports, and the node that is queried collects the logs of all members. This file has the client's side of

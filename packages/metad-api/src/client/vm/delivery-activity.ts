@@ -1,11 +1,11 @@
-import type { CallOptions } from './call.ts';
-import { checkOptions, FLAG } from './checks.ts';
+import type { CallOptions } from '../call.ts';
+import { checkOptions, FLAG } from '../checks.ts';
+import { nameList, parametersOf, type Query } from '../exchange.ts';
+import { isNumber, isRecord, isRecords, listOf, shapeOf } from '../guards.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions } from '../manage-call.ts';
 import type { UnresponsiveNode } from './delivery.ts';
 import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
 import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
-import { nameList, parametersOf, type Query } from './exchange.ts';
-import { isNumber, isRecord, isRecords, listOf, shapeOf } from './guards.ts';
-import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import { isHost } from './managed-hosts.ts';
 
 /** The number of hosts and ranges, in all and by network. */

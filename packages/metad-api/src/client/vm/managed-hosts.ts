@@ -1,18 +1,16 @@
 import { toBase64 } from '#platform';
-import type { CallOptions } from './call.ts';
-import { check, checkOptions, FIELDS, FLAG } from './checks.ts';
-import type { HostCondition } from './delivery-vms.ts';
-import type { JsonInput } from './documents.ts';
-import { parametersOf, segmentOf, targetOf } from './exchange.ts';
-import { isRecord, isRecords, isString, isStrings, mapOf, optional, shapeOf } from './guards.ts';
-import type { HostMemberChanges, HostMembers } from './host-members.ts';
+import type { CallOptions } from '../call.ts';
+import { check, checkOptions, FIELDS, FLAG } from '../checks.ts';
+import type { JsonInput } from '../documents.ts';
+import { parametersOf, segmentOf, targetOf } from '../exchange.ts';
+import { isRecord, isRecords, isString, isStrings, mapOf, optional, shapeOf } from '../guards.ts';
 import {
   expectDocument,
   type ManageCalls,
   type ManageReadOptions,
   type WriteOptions,
   type WriteResult,
-} from './manage-call.ts';
+} from '../manage-call.ts';
 import {
   GRANT_FIELDS,
   type Grant,
@@ -20,8 +18,10 @@ import {
   type Mapping,
   type PageOptions,
   type RecordState,
-} from './managed-records.ts';
-import type { TreeWriteOptions } from './managed-tree.ts';
+} from '../managed-records.ts';
+import type { TreeWriteOptions } from '../managed-tree.ts';
+import type { HostCondition } from './delivery-vms.ts';
+import type { HostMemberChanges, HostMembers } from './host-members.ts';
 
 export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
 

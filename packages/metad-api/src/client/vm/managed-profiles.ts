@@ -1,6 +1,7 @@
-import type { JsonInput } from './documents.ts';
-import { isNumber, isString, isStrings, shapeOf } from './guards.ts';
-import type { ManageCalls, WriteResult } from './manage-call.ts';
+import type { JsonInput } from '../documents.ts';
+import { isNumber, isString, isStrings, shapeOf } from '../guards.ts';
+import type { ManageCalls, WriteResult } from '../manage-call.ts';
+import type { TreeWriteOptions } from '../managed-tree.ts';
 import {
   type BootFile,
   type HostBody,
@@ -8,7 +9,6 @@ import {
   ManagedFileOwners,
   withEncodedFiles,
 } from './managed-hosts.ts';
-import type { TreeWriteOptions } from './managed-tree.ts';
 
 /** Boot files, and the data at `/profiles/NAME`, that many hosts share. */
 export interface ManagedProfile {
