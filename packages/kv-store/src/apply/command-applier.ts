@@ -290,9 +290,11 @@ export class CommandApplier {
     if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
     if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
     if (isLeaseCommand(only))
-      return this.#makeVersion(write, { time, before }, (recording) =>
-        this.#execute(this.#leases.apply(only, write.author, recording.version), recording),
-      );
+      return this.#makeVersion(write, { time, before }, (recording) => {
+        const changed = this.#execute(this.#leases.apply(only, write.author, recording.version), recording);
+        // Leases are stored as settings, and their commands change no other setting.
+        return { ...changed, hasNewSettings: false, hasNewLeases: changed.hasNewSettings === true };
+      });
     if (only.type === 'addReport' || only.type === 'deleteReport') this.#records.reports.apply(only, time);
     else if (only.type === 'recordBackup' || 'place' in only) {
       const settings = backupSettingsAfter(this.#settings.reader, only, time);

@@ -48,7 +48,7 @@ describe('settings', () => {
     const { state, reader } = openBoth();
     const write = writeOf([settings(['a/1', 'x'], ['a/2', 'y'], ['b', 'z'])], { author: 'me' });
     const { batch } = state.apply([bareEntry(1, write)]);
-    expect(batch.changes).toEqual([{ type: 'data', version: 1, paths: [], appeared: 0 }]);
+    expect(batch.changes).toEqual([{ type: 'settings', version: 1 }]);
     expect(reader.read((view) => [view.setting('a/1'), view.setting('c'), view.settings('a/')])).toEqual([
       'x',
       undefined,

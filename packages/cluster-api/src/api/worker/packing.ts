@@ -4,7 +4,7 @@ import { unreachable } from '@metad/raft-core';
 /**
  * An applied batch in the form that the threads exchange. All changes are in one flat list: type, version, number of
  * new leaves, number of names, and the names. The names are the paths of a data change, with the new leaves first, or
- * the `hosts` of any other change. One object for each change would take five times as long to copy.
+ * the `hosts` of a change that has them. One object for each change would take five times as long to copy.
  */
 export interface PackedBatch extends Omit<AppliedBatch, 'changes' | 'owners'> {
   readonly changes: PackedChanges;
@@ -40,6 +40,8 @@ function namesOf(change: Change): readonly string[] {
     case 'owner':
     case 'network':
       return change.hosts;
+    case 'settings':
+    case 'lease':
     case 'reset':
       return [];
     default:
@@ -59,6 +61,8 @@ function changeOf(packed: PackedChanges, at: number, count: number): Change {
     case 'owner':
     case 'network':
       return { type, version: changed, hosts: names };
+    case 'settings':
+    case 'lease':
     case 'reset':
       return { type, version: changed };
     default:

@@ -183,6 +183,8 @@ test('subscribers get each batch until they unsubscribe, and status() returns th
     { type: 'mapping', version: version(2), hosts: ['10.0.0.1'] },
     { type: 'rules', version: version(3), hosts: ['10.0.0.1', '10.0.0.2'] },
     { type: 'data', version: version(4), paths: [], appeared: 0 },
+    { type: 'settings', version: version(4) },
+    { type: 'lease', version: version(5) },
     { type: 'reset', version: version(5) },
   ];
   const batch: AppliedBatch = { applied: store.state.applied, version: version(1), changes };

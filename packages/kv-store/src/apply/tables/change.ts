@@ -8,6 +8,7 @@ import type { Version } from '../../commands/version.ts';
  * the field `hosts` has client addresses or networks, never host records.
  */
 export type Change =
+  /** `paths` is empty if only hidden values changed. */
   | ({ readonly type: 'data'; readonly version: Version } & ChangedLeaves)
   /** The client addresses whose mappings changed. */
   | { readonly type: 'mapping'; readonly version: Version; readonly hosts: readonly string[] }
@@ -17,6 +18,10 @@ export type Change =
   | { readonly type: 'owner'; readonly version: Version; readonly hosts: readonly string[] }
   /** The names of the networks whose settings or ranges changed, and `PROFILES` if the boot files of any profile did. */
   | { readonly type: 'network'; readonly version: Version; readonly hosts: readonly string[] }
+  /** Shared settings changed, such as credentials. */
+  | { readonly type: 'settings'; readonly version: Version }
+  /** A lease was acquired, or leases ended. The removal of their values is a `data` change of the same version. */
+  | { readonly type: 'lease'; readonly version: Version }
   /** Anything may have changed: a snapshot was installed, or there are too many names. */
   | { readonly type: 'reset'; readonly version: Version };
 
@@ -59,6 +64,8 @@ export interface ChangedRows {
   readonly rules: readonly string[] | null;
   /** Whether any settings changed. Settings do not affect readers of the trees. */
   readonly hasNewSettings?: boolean;
+  /** Whether a lease was acquired or has ended. */
+  readonly hasNewLeases?: boolean;
   /**
    * The clients and networks that are affected by changes of records (hosts, profiles, ranges, networks). Null or
    * absent if no record changed. The clients in `regranted` have another list of profiles, and so may read other data.
@@ -70,18 +77,16 @@ export interface ChangedRows {
   } | null;
 }
 
-/**
- * Returns one Change for each kind of changed rows. Its list of names is empty if only hidden values or settings
- * changed.
- */
+/** Returns one Change for each kind of changed rows. */
 export function changesOf(
-  { data, mapping, rules, hasNewSettings = false, records }: ChangedRows,
+  { data, mapping, rules, hasNewSettings, hasNewLeases, records }: ChangedRows,
   next: Version,
 ): Change[] {
   if (data === 'many' || mapping === 'many') return [{ type: 'reset', version: next }];
   const changes: Change[] = [];
   if (data !== null) changes.push({ type: 'data', version: next, ...data });
-  if (hasNewSettings) changes.push({ type: 'data', version: next, paths: [], appeared: 0 });
+  if (hasNewSettings) changes.push({ type: 'settings', version: next });
+  if (hasNewLeases) changes.push({ type: 'lease', version: next });
   if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: clientsOf(mapping) });
   const regranted = records?.regranted?.length
     ? [...new Set([...(rules ?? []), ...records.regranted])]

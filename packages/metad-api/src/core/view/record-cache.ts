@@ -45,7 +45,7 @@ export class RecordCache<V> {
     options.feed.listen((changes) => {
       for (const change of changes) {
         if (change.type === 'reset' || options.isClearedBy?.(change)) this.#entries.clear();
-        else if (change.type !== 'data' && options.changedBy.includes(change.type))
+        else if ('hosts' in change && options.changedBy.includes(change.type))
           for (const name of change.hosts) this.#invalidate(name);
       }
     });

@@ -37,6 +37,7 @@ export class ChangeStamps {
       for (const path of change.paths) this.#stampPath(path, change.version);
       return;
     }
+    if (!('hosts' in change)) return;
     const isOnlyOfProfiles = change.hosts.length === 1 && change.hosts[0] === PROFILES;
     if (!isOnlyOfProfiles) this.#ofType.set(change.type, change.version);
     const kind = change.type === 'network' ? 'network' : 'client';

@@ -9,9 +9,9 @@ export interface WindowLimits {
 
 /**
  * A change that lists the affected paths, clients or networks. Both clients and networks are listed in the field
- * `hosts`. A reset has no such list, because anything may have changed.
+ * `hosts`. Settings and leases concern no reader of the trees, and after a reset anything may have changed.
  */
-export type NamedChange = Exclude<Change, { type: 'reset' }>;
+export type NamedChange = Exclude<Change, { type: 'settings' | 'lease' | 'reset' }>;
 
 /** Estimated memory of one change, without its names. */
 const CHANGE_OVERHEAD_BYTES = 64;
@@ -47,6 +47,7 @@ export class ChangeWindow {
       this.#clear(change.version);
       return;
     }
+    if (change.type === 'settings' || change.type === 'lease') return;
     this.#changes.push(change);
     this.#bytes += sizeOf(change);
     const { maxWindowChanges, maxWindowBytes } = this.#limits;

@@ -245,6 +245,9 @@ export class Waiters {
         case 'network':
           for (const name of change.hosts) this.#onClientChange(this.#index.ofNetwork(name), change);
           break;
+        case 'settings':
+        case 'lease':
+          break;
         case 'reset':
           for (const waiter of [...this.#index.all(), ...this.#undecided.keys()]) this.#endAsChanged(waiter);
           break;

@@ -59,7 +59,6 @@ export class LeaseWaits {
   }
 }
 
-/** Leases are stored as settings, whose change lists no paths. */
-function mayEndLease(change: Change): boolean {
-  return change.type === 'reset' || (change.type === 'data' && change.paths.length === 0);
+function mayEndLease({ type }: Change): boolean {
+  return type === 'lease' || type === 'reset';
 }

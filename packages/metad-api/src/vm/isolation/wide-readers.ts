@@ -83,7 +83,7 @@ export class WideReaders {
    * network's settings or ranges have changed. After a reset of the state, or too many changes, the index starts again.
    */
   #markOutdated(change: Change): void {
-    if (change.type === 'data') return;
+    if (change.type !== 'reset' && !('hosts' in change)) return;
     if (change.type === 'network') this.#unread.set('range', undefined);
     else if (change.type !== 'reset') for (const client of change.hosts) this.#changed.add(client);
     if (change.type !== 'reset' && this.#changed.size <= MAX_CHANGED) return;

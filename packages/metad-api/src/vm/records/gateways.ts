@@ -228,10 +228,10 @@ export class Gateways {
   }
 }
 
-/** A change of a profile lists no client, and a change of a setting, such as a `TenantRecord`, lists no path. */
+/** The settings include each `TenantRecord`. A change of a profile has the type `owner`, and lists no client. */
 function mayChangeTenants(change: Change): boolean {
-  if (change.type === 'data') return change.paths.length === 0;
-  return change.type === 'network' || (change.type === 'owner' && change.hosts.length === 0);
+  if (change.type === 'owner') return change.hosts.length === 0;
+  return change.type === 'settings' || change.type === 'network';
 }
 
 function isRepeat(known: KnownNic, request: Sender, { name, reads }: GatewayAccess): boolean {

@@ -206,7 +206,7 @@ export class RequestLog {
   /** Marks the records that a published change may have moved to another category. */
   #follow(change: Change): void {
     if (change.type === 'reset' || change.type === 'network') this.#epoch += 1;
-    else if (change.type !== 'data') {
+    else if ('hosts' in change) {
       const records = change.hosts.flatMap((client) => this.#records.get(client) ?? []);
       for (const record of records) {
         record.epoch = -1;

@@ -84,8 +84,7 @@ export class OpenPermits implements PermitWatch {
    * change of a network its clients and the unidentified ones, and any other change the clients that it lists.
    */
   #onChanges(changes: readonly Change[]): void {
-    // The store reports a write of settings as a change of data without paths.
-    if (changes.every((change) => change.type === 'data' && change.paths.length > 0)) return;
+    if (changes.every(({ type }) => type === 'data' || type === 'lease')) return;
     const { policy } = this.#parts.sessions;
     const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
     this.#policy = policy;

@@ -32,7 +32,7 @@ export class Timeline {
   readonly version: Version;
   /** Whether the version was too large for the history, or is a restore. Then everything is treated as changed. */
   hasUnknownChanges = false;
-  /** Whether the version has changed no row, but only settings, such as those of sessions. Settings have no history. */
+  /** Whether the version has changed no row, but may have changed settings, such as those of sessions. Settings have no history. */
   isSettingsOnly = false;
   /** The first version whose changes matter, but are not in the history. Null if there is none. */
   unkept: number | null = null;
@@ -45,7 +45,7 @@ export class Timeline {
   }
 
   *readHistory(): Steps<void> {
-    const { view, meter } = this.#scan;
+    const { view, meter, settingsVersions } = this.#scan;
     const capacity = { names: 2 * MAX_CHANGED_NAMES, characters: MAX_OLD_CHARACTERS };
     for (
       let version: Version | null = this.version;
@@ -55,9 +55,9 @@ export class Timeline {
       const priors = yield* readPriors(this.#scan, version, capacity);
       const isByVersion = version === this.version;
       if (isByVersion) this.hasUnknownChanges = priors === null;
-      if (isByVersion) this.isSettingsOnly = priors?.length === 0;
-      if (priors === null || (!isByVersion && this.isSettingsOnly && priors.length === 0))
-        this.unkept ??= version;
+      const isSettingsOnly = priors?.length === 0 && settingsVersions.mayInclude(version);
+      if (isByVersion) this.isSettingsOnly = isSettingsOnly;
+      if (priors === null || (!isByVersion && this.isSettingsOnly && isSettingsOnly)) this.unkept ??= version;
       if (priors === null) return;
       for (const [kind, name, text] of priors) {
         const before = text && (kind === 'data' || kind === 'file' ? '' : text);

@@ -33,9 +33,7 @@ export class GatewayConnections {
     this.#parts = parts;
     parts.feed.listen((changes) => {
       if (this.#open.isEmpty) return;
-      // The store reports a write of settings as a change of data without paths.
-      if (changes.some((one) => one.type === 'reset' || (one.type === 'data' && one.paths.length === 0)))
-        this.#closeInvalid();
+      if (changes.some(({ type }) => type === 'settings' || type === 'reset')) this.#closeInvalid();
     });
   }
 

@@ -55,8 +55,7 @@ export class GatewayRequests {
   constructor(parts: RequestParts) {
     this.#parts = parts;
     parts.feed.listen((changes) => {
-      // The store reports a write of settings as a change of data without paths.
-      if (changes.some((one) => one.type === 'reset' || (one.type === 'data' && one.paths.length === 0)))
+      if (changes.some(({ type }) => type === 'settings' || type === 'reset'))
         for (const writer of this.#withdrawable) writer.endIfWithdrawn();
     });
   }

@@ -553,6 +553,30 @@ test.for([
   expect((await node.states(version)).b).toBe('behind');
 });
 
+test('a lease is not blamed for a token requirement, and leaves the rollout of that requirement exact', async () => {
+  const { node } = await shop();
+  await node.read(A, '/self');
+  const version = await node.write('PUT', '/v1/sessions', { default: 'required' });
+  const acquired = await node.write('POST', '/v1/leases/locks/db', { ttl: 10 });
+  const released = await node.write('DELETE', `/v1/leases/locks/db?token=${acquired}`);
+  expect([await node.states(acquired), await node.states(released)]).toEqual([{}, {}]);
+  expect(await node.rollout(version)).toMatchObject({ exact: true, counts: { behind: 1 } });
+  const unkept = await node.write('PUT', '/v1/sessions', { default: 'off' });
+  expect(await node.rollout(version)).toMatchObject({ exact: false, unkept });
+});
+
+test.for(['unpublished', 'in a snapshot'])(
+  'a change of settings that is %s is not taken for a lease',
+  async (how) => {
+    const { node } = await shop();
+    await node.read(A, '/self');
+    node.replica.holdBack();
+    const version = await node.write('PUT', '/v1/sessions', { default: 'required' });
+    if (how === 'in a snapshot') node.replica.installSnapshot();
+    expect((await node.states(version)).a).toBe('behind');
+  },
+);
+
 test('a proxy that is taken away puts its guests behind, and so does the undo until they are served', async () => {
   const { node } = await shop();
   await node.write('PUT', '/v1/networks/red', { proxies: ['192.0.2.1'] });

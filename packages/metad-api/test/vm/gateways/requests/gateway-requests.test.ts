@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../../../test/harness/wait-for.ts';
+import { countStatements } from '../../../../../kv-store/test/support/count-statements.ts';
 import { ok } from '../../../../src/core/http/problem.ts';
 import { GatewayNode, NIC } from '../../../support/gateway-node.ts';
 
@@ -55,6 +56,19 @@ test('a revocation that arrives in a snapshot closes the connections', async () 
   expect(await node.relay(NAME)).toMatch(/^401 /);
   node.replica.installSnapshot();
   expect(await poll).toBe('closed');
+});
+
+test('reading a NIC costs no more SQL statements after the acquisition of a lease than after a write of data', async () => {
+  const node = await GatewayNode.open();
+  const statementsAfter = async (...write: Parameters<typeof node.write>) => {
+    await node.write(...write);
+    return await countStatements(async () => expect(await node.relay(NAME)).toBe('200 web'));
+  };
+  await node.relay(NAME);
+  const afterData = await statementsAfter('PUT', '/v1/data/other', 'x');
+  expect(await statementsAfter('POST', '/v1/leases/locks/db', { ttl: 10 })).toBeLessThanOrEqual(afterData);
+  // A change of settings may give the NIC another tenant, so its host is read again.
+  expect(await statementsAfter('PUT', '/v1/sessions', { default: 'off' })).toBeGreaterThan(afterData);
 });
 
 test('a NIC reports, unless its gateway is revoked meanwhile', async () => {
