@@ -5,12 +5,14 @@ export {
   type Obstacle,
   type Operations,
   type Precondition,
+  type ShapeConflict,
   type UndoCommand,
   type WriteCommand,
   type WriteResult,
   writeOf,
 } from './commands/command.ts';
 export { encodeCommand } from './commands/command-codec.ts';
+export type { LeaseConflict } from './commands/lease.ts';
 export type { AccessMode, AccessRule, Leaf, Setting, TreeName } from './commands/state-content.ts';
 export { type Version, version } from './commands/version.ts';
 export { StoreError, type StoreErrorCode } from './files/store-error.ts';

@@ -24,7 +24,7 @@ export * from './commands/grant.ts';
 export * from './commands/lease.ts';
 export * from './commands/mac-address.ts';
 export * from './commands/path.ts';
-export type { SettingsReader } from './commands/state-content.ts';
+export { type SettingsReader, UNVERSIONED_SETTING } from './commands/state-content.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';

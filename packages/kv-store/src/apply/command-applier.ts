@@ -5,7 +5,7 @@ import {
   type Command,
   type ContentCommand,
   isUndo,
-  type Obstacle,
+  type Refusal,
   type UndoCommand,
   type WriteCommand,
   type WriteResult,
@@ -20,7 +20,6 @@ import {
 } from '../commands/feature-level.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
-import type { HostConflict } from '../vm/commands/registry.ts';
 import { HostEdits } from '../vm/registry/host-edits.ts';
 import { HostPlan } from '../vm/registry/host-plan.ts';
 import { createMappedHosts } from '../vm/registry/mapped-hosts.ts';
@@ -41,7 +40,7 @@ import { byTable } from './operations-by-table.ts';
 import { Preconditions } from './preconditions.ts';
 import { backupSettingsAfter } from './settings/backup-records.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
-import { areGatewayFlags, SettingsTable } from './settings/settings-table.ts';
+import { areUnversioned, SettingsTable } from './settings/settings-table.ts';
 import { StrictWrites } from './strict-writes.ts';
 import { changesOf, joinChanges } from './tables/change.ts';
 import { ClientRows } from './tables/client-rows.ts';
@@ -266,7 +265,7 @@ export class CommandApplier {
     const repeat = this.findRepeat(write, write.time, before);
     if (repeat !== null) return repeat;
     const conflict = this.#leases.findConflict(write);
-    if (conflict !== null) return { type: 'hostConflict', version: before.version, conflict };
+    if (conflict !== null) return { type: 'leaseConflict', version: before.version, conflict };
     if (write.preconditions.length === 0) return null;
     const failing = this.#preconditions.firstFailing(write.preconditions, before);
     if (failing === null) return null;
@@ -274,7 +273,7 @@ export class CommandApplier {
   }
 
   /**
-   * Applies a write that only sets gateway flags, or whose command must be its only operation (`standsAlone`).
+   * Applies a write that only sets unversioned settings, or whose command must be its only operation (`standsAlone`).
    * Returns null for an undo, and for all other writes.
    */
   #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
@@ -283,7 +282,7 @@ export class CommandApplier {
       ...withoutChange({ type: 'applied', version: before.version }),
       updates: { time },
     });
-    if (only?.type === 'setSettings' && second === undefined && areGatewayFlags(only, before.featureLevel)) {
+    if (only?.type === 'setSettings' && second === undefined && areUnversioned(only, before.featureLevel)) {
       this.#settings.apply([only]);
       return unversioned();
     }
@@ -356,21 +355,18 @@ export class CommandApplier {
         const records = hosts.finishNew(recording);
         return { ...changed, records, owners: ownerChanges([], records.clients) };
       });
-    const refused = (why: Obstacle | HostConflict): Effect => {
-      const result =
-        'cause' in why
-          ? ({ type: 'hostConflict', conflict: why } as const)
-          : ({ type: 'undoRefused', obstacle: why } as const);
-      return { ...withoutChange({ ...result, version: before.version }), updates: { time } };
-    };
+    const refused = (refusal: Refusal): Effect => ({
+      ...withoutChange({ ...refusal, version: before.version }),
+      updates: { time },
+    });
     if (!isUndo(operations)) {
       const removals = write.isStrict ? this.#strict.plan(operations) : [];
-      if ('cause' in removals) return refused(removals);
+      if ('cause' in removals) return refused({ type: 'shapeConflict', conflict: removals });
       const plan =
         hosts === null
           ? operations
           : new HostPlan(hosts, this.#settings, before.featureLevel).expand(operations, write);
-      if ('cause' in plan) return refused(plan);
+      if ('cause' in plan) return refused({ type: 'hostConflict', conflict: plan });
       const isStrict = changesOnlyData && write.isStrict === true;
       return makeVersion(({ version, prior, notesDeletions = false }) =>
         this.#execute([...removals, ...plan], { version, prior, notesDeletions, isStrict }, hosts !== null),
@@ -379,10 +375,11 @@ export class CommandApplier {
     const [undo] = operations;
     const effect = this.#undo.withOldValues(undo.version, () => {
       const checked = this.#conflicts.check(undo, before, write);
-      if ('cause' in checked || checked.type !== 'clear') return refused(checked);
+      if ('cause' in checked) return refused({ type: 'hostConflict', conflict: checked });
+      if (checked.type !== 'clear') return refused({ type: 'undoRefused', obstacle: checked });
       return makeVersion((recording) => this.#restore(undo, checked, hosts, recording));
     });
-    return effect ?? refused({ type: 'notKept' });
+    return effect ?? refused({ type: 'undoRefused', obstacle: { type: 'notKept' } });
   }
 
   /** Runs `change` and records it as a new version, unless it changes nothing. */

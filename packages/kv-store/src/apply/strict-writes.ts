@@ -1,9 +1,8 @@
 import type Database from 'better-sqlite3';
 import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
-import type { ContentCommand } from '../commands/command.ts';
+import type { ContentCommand, ShapeConflict } from '../commands/command.ts';
 import { joinPath, listMayReplace, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { Leaf } from '../commands/state-content.ts';
-import type { HostConflict } from '../vm/commands/registry.ts';
 import type { Tree } from './tables/tree.ts';
 
 /**
@@ -24,7 +23,7 @@ export class StrictWrites {
   }
 
   /** Returns a conflict, or the commands that remove the values which the operations would hide. Changes no row. */
-  plan(operations: readonly ContentCommand[]): HostConflict | TreeCommand[] {
+  plan(operations: readonly ContentCommand[]): ShapeConflict | TreeCommand[] {
     const commands = operations.filter((one): one is TreeCommand => 'tree' in one && one.tree === 'data');
     const net = combineCommands(commands);
     const [only, second] = net.leaves;
@@ -39,7 +38,7 @@ export class StrictWrites {
         (list) =>
           !listMayReplace(this.#namesIn(list, isRemoved), (name) => isWritten(joinPath(list, `/${name}`))),
       );
-      if (branch !== undefined) return { cause: 'notAList', host: '', address: branch };
+      if (branch !== undefined) return { cause: 'notAList', path: branch };
     }
     const isRemoved = removalsOf(net);
     const hidden = net.leaves.find(
@@ -47,7 +46,7 @@ export class StrictWrites {
         branches.has(leaf) ||
         (branches.get(parentOf(leaf) ?? ROOT) && this.#hasBelow(leaf, (path) => !isRemoved(path))),
     );
-    if (hidden !== undefined) return { cause: 'hasChildren', host: '', address: hidden[0] };
+    if (hidden !== undefined) return { cause: 'hasChildren', path: hidden[0] };
     return covered.map((path) => ({ type: 'deleteValue', tree: 'data', path }));
   }
 

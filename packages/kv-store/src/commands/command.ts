@@ -1,6 +1,6 @@
 import type { HostConflict, RecordKind, RegistryCommand } from '../vm/commands/registry.ts';
 import type { AdminCommand } from './admin.ts';
-import type { WriteLease } from './lease.ts';
+import type { LeaseConflict, WriteLease } from './lease.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
 
@@ -216,9 +216,24 @@ export type WriteResult =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different request had the same idempotency key. */
   | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied, because the write conflicts with the existing hosts or leases, or a strict write with the shape of the data. */
-  | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
-  | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };
+  | (Refusal & { readonly version: Version });
+
+/** A write was not applied, because it conflicts with the state. */
+export type Refusal =
+  | { readonly type: 'leaseConflict'; readonly conflict: LeaseConflict }
+  | { readonly type: 'shapeConflict'; readonly conflict: ShapeConflict }
+  | { readonly type: 'hostConflict'; readonly conflict: HostConflict }
+  | { readonly type: 'undoRefused'; readonly obstacle: Obstacle };
+
+/** Why the shape of the data forbids a strict write. */
+export interface ShapeConflict {
+  /**
+   * `hasChildren`: the write has a value for a path that has children. `notAList`: it has a list for a branch that is not
+   * a list.
+   */
+  readonly cause: 'hasChildren' | 'notAList';
+  readonly path: string;
+}
 
 /**
  * The reason why an undo is refused. The flags `overwrites` and `exposes` of the undo override the reasons of those

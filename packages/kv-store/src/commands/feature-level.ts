@@ -62,8 +62,8 @@ export const LOG_CHECKSUMS_LEVEL = 7;
 /** A repair is followed by a new version (the command `renewVersion`). */
 export const RENEWAL_LEVEL = 7;
 
-/** A write that only sets gateway flags creates no version: see `GATEWAY_FLAG_SETTING`. */
-export const GATEWAY_FLAGS_LEVEL = 7;
+/** Some settings change without a version: see `UNVERSIONED_SETTING`. */
+export const UNVERSIONED_SETTINGS_LEVEL = 7;
 
 /** `setNetwork` keeps every setting that its value omits. */
 export const NETWORK_MERGE_LEVEL = 7;

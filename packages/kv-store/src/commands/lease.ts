@@ -21,6 +21,16 @@ export type LeaseCommand =
   /** Advances the lease clock, and ends the leases whose time is up. Only the leader proposes it. */
   | { readonly type: 'advanceLeases'; readonly elapsedMs: number };
 
+/** Why the state of a lease forbids a write. */
+export interface LeaseConflict {
+  /**
+   * `leaseHeld`: somebody holds the lease. `leaseLost`: the acquisition that the write specifies no longer holds it.
+   * `leaseFull`: it would have more than `MAX_LEASE_VALUES` values.
+   */
+  readonly cause: 'leaseHeld' | 'leaseLost' | 'leaseFull';
+  readonly name: string;
+}
+
 // These limits are part of the storage format.
 export const MAX_LEASE_MS = 24 * 60 * 60 * 1000;
 export const MAX_LEASE_VALUES = 1000;

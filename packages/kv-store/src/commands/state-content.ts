@@ -10,6 +10,12 @@ export type Leaf = readonly [path: string, value: string];
 /** A setting that all nodes share, such as a credential. `setSettings` does not interpret the name or the value. */
 export type Setting = readonly [name: string, value: string];
 
+/**
+ * A write that is one `setSettings` of only names with this prefix creates no version, so it neither wakes readers nor
+ * fills the history. The flags of gateways, which were the first such settings, have given the stored prefix its text.
+ */
+export const UNVERSIONED_SETTING = 'gateway/note/';
+
 /** 0 forbids, 1 allows reading. */
 export type AccessMode = 0 | 1;
 

@@ -7,7 +7,8 @@ import { DELETIONS_SINCE_SETTING } from '../apply/tables/deletions.ts';
 import type { Position } from '../apply/tables/position.ts';
 import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
-import { GATEWAY_FLAG_SETTING, isRecordKind } from '../vm/commands/registry.ts';
+import { UNVERSIONED_SETTING } from '../commands/state-content.ts';
+import { isRecordKind } from '../vm/commands/registry.ts';
 
 /**
  * Why a row differs between two states. `write`: a write between them changed the row. `none`: no write changed the
@@ -35,17 +36,17 @@ export interface DifferingRow {
 }
 
 /** The prefixes of the settings that change without a version. */
-const UNVERSIONED_SETTINGS = [
+const UNVERSIONED_PREFIXES = [
   BACKUP_SETTING,
   BACKUP_PLACE_SETTING,
   REJOIN_SETTING,
   INVITATION_USES_SETTING,
-  GATEWAY_FLAG_SETTING,
+  UNVERSIONED_SETTING,
   DELETIONS_SINCE_SETTING,
 ];
 
 /** The prefixes of the settings that an entry can change without leaving any other trace in the position. */
-const UNTRACED_SETTINGS = [SKIPPED_SETTING, LEASE_SETTINGS];
+const UNTRACED_PREFIXES = [SKIPPED_SETTING, LEASE_SETTINGS];
 
 /** Uses the newer of two states to determine what the log entries between the states have changed. */
 export class WritesBetween {
@@ -82,7 +83,7 @@ export class WritesBetween {
   /** Returns null for a difference that is only a side effect of the writes, such as a new row of the history. */
   causeOf(row: DifferingRow): Cause | null {
     const isUntraced =
-      row.table === 'settings' && UNTRACED_SETTINGS.some((prefix) => row.name.startsWith(prefix));
+      row.table === 'settings' && UNTRACED_PREFIXES.some((prefix) => row.name.startsWith(prefix));
     if (isUntraced && this.older.position.applied.index < this.newer.position.applied.index) return 'unknown';
     if (!this.#mayChangeRows) return 'none';
     switch (row.table) {
@@ -94,7 +95,7 @@ export class WritesBetween {
         return this.#causeInRegistry(row);
       case 'settings':
         // The history does not record which settings changed.
-        return this.makeVersions || UNVERSIONED_SETTINGS.some((prefix) => row.name.startsWith(prefix))
+        return this.makeVersions || UNVERSIONED_PREFIXES.some((prefix) => row.name.startsWith(prefix))
           ? 'unknown'
           : 'none';
       case 'requests':

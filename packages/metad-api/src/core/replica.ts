@@ -1,6 +1,5 @@
-import type { AppliedBatch, Obstacle, StateSource, Version, WriteCommand } from '@metad/kv-store';
+import type { AppliedBatch, StateSource, Version, WriteCommand, WriteResult } from '@metad/kv-store';
 import type { Preview, PreviewOptions } from '@metad/kv-store/internal';
-import type { HostConflict } from '@metad/kv-store/internal/vm';
 import type { Problem } from './http/problem.ts';
 
 /**
@@ -65,14 +64,8 @@ export type ProposeOutcome =
       /** The write has changed nothing, so `version` is that of an earlier write. */
       readonly isUnchanged?: true;
     }
-  /** Not applied: at this version the precondition with this index did not hold. */
-  | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
-  /** Not applied: a different write has used the idempotency key. `version` is that of the state. */
-  | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied: the write conflicts with the records of hosts. `version` is that of the state. */
-  | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
-  /** The write was to undo an earlier one, and `obstacle` prevents that. `version` is that of the state. */
-  | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle }
+  /** Committed, and refused by the state machine. `version` is that of the state. */
+  | Exclude<WriteResult, { type: 'applied' | 'repeated' }>
   /** Not applied, and never will be. The write can safely be sent again. */
   | ({ readonly type: 'refused' } & Problem)
   /** The write may have been applied, or may be applied later. */

@@ -242,8 +242,8 @@ export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
 
 function writeAnswer(result: WriteResult, headers: Readonly<Record<string, string>>): Answer | Problem {
   assert(
-    result.type !== 'undoRefused' && result.type !== 'hostConflict',
-    'the KV API has no undo and no hosts',
+    result.type !== 'undoRefused' && !('conflict' in result),
+    'the KV API has no undo, hosts, leases or strict writes',
   );
   switch (result.type) {
     case 'applied':

@@ -426,12 +426,7 @@ function resultOutcome(result: WriteResult): ProposeOutcome {
       return { ...result, repeated: false };
     case 'repeated':
       return { type: 'applied', version: result.version, repeated: true };
-    case 'preconditionFailed':
-    case 'keyReused':
-    case 'hostConflict':
-    case 'undoRefused':
-      return result;
     default:
-      return unreachable(result);
+      return result;
   }
 }

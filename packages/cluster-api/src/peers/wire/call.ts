@@ -188,14 +188,44 @@ const [FINAL, UNCHANGED] = [1, 2];
 type MarkedResult = { readonly type: 'applied'; readonly version: Version; readonly mark?: number };
 
 const VERSION = plain((reader) => version(reader.integer()));
-const CONFLICT = inlined<HostConflict>({
-  cause: oneOf(CONFLICT_CAUSES, 'conflict'),
+
+/** Every kind of conflict is sent as a `hostConflict`. `address` then has the name of the lease, or the path. */
+type Conflicting = Extract<WriteResult, { conflict: unknown }>;
+interface SentConflict extends Omit<HostConflict, 'cause'> {
+  readonly cause: Conflicting['conflict']['cause'];
+}
+type SentConflicting = {
+  readonly type: 'hostConflict';
+  readonly version: Version;
+  readonly conflict: SentConflict;
+};
+
+const CONFLICT = inlined<SentConflict>({
+  cause: oneOf(
+    [...CONFLICT_CAUSES, 'hasChildren', 'notAList', 'leaseHeld', 'leaseLost', 'leaseFull'],
+    'conflict',
+  ),
   host: TEXT,
   address: TEXT,
 });
 
+function toSentConflict(result: Conflicting): SentConflicting {
+  if (result.type === 'hostConflict') return result;
+  const { version, conflict } = result;
+  const address = 'path' in conflict ? conflict.path : conflict.name;
+  return { type: 'hostConflict', version, conflict: { cause: conflict.cause, host: '', address } };
+}
+
+function fromSentConflict({ version, conflict: { cause, host, address } }: SentConflicting): Conflicting {
+  if (cause === 'hasChildren' || cause === 'notAList')
+    return { type: 'shapeConflict', version, conflict: { cause, path: address } };
+  if (cause === 'leaseHeld' || cause === 'leaseLost' || cause === 'leaseFull')
+    return { type: 'leaseConflict', version, conflict: { cause, name: address } };
+  return { type: 'hostConflict', version, conflict: { cause, host, address } };
+}
+
 const WRITE_RESULT = mapped(
-  named<Exclude<WriteResult, { type: 'applied' }> | MarkedResult>('result', {
+  named<Exclude<WriteResult, { type: 'applied' } | Conflicting> | MarkedResult | SentConflicting>('result', {
     applied: { version: VERSION, mark: trailing(INTEGER) },
     repeated: { version: VERSION },
     keyReused: { version: VERSION },
@@ -204,10 +234,12 @@ const WRITE_RESULT = mapped(
     undoRefused: { version: VERSION, obstacle: OBSTACLE },
   }),
   (result: WriteResult) => {
+    if ('conflict' in result) return toSentConflict(result);
     if (result.type !== 'applied' || !(result.isUnchanged || result.isFinal)) return result;
     return { ...result, mark: result.isUnchanged ? UNCHANGED : FINAL };
   },
   (result): WriteResult => {
+    if (result.type === 'hostConflict') return fromSentConflict(result);
     if (!('mark' in result)) return result;
     const { mark, ...applied } = result;
     if (mark === FINAL) return { ...applied, isFinal: true };

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { version } from '@metad/kv-store';
+import { version, type WriteResult } from '@metad/kv-store';
 import { WireError } from '@metad/kv-store/internal';
 import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal/vm';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
@@ -352,6 +352,33 @@ const SAMPLES: readonly PeerFrame[] = [
   { type: 'pong', sentAt: 70_000, time: 1_700_000_000_000 },
   ...Object.values(SNAPSHOT_FRAMES).map((frame) => ({ type: 'snapshot', frame }) as const),
 ];
+
+test.for([
+  ['leaseConflict', { cause: 'leaseHeld', name: '/a' }],
+  ['leaseConflict', { cause: 'leaseLost', name: '/a' }],
+  ['leaseConflict', { cause: 'leaseFull', name: '/a' }],
+  ['shapeConflict', { cause: 'hasChildren', path: '/a' }],
+  ['shapeConflict', { cause: 'notAList', path: '/a' }],
+  ['hostConflict', { cause: 'taken', host: '', address: '/a' }],
+] as const)('a %s with %o is sent as a hostConflict', ([type, conflict]) => {
+  const answerWith = (result: object): PeerFrame => ({
+    type: 'answer',
+    id: 1,
+    outcome: {
+      type: 'done',
+      logId: LOG_ID,
+      result: { ...result, version: 8 } as WriteResult,
+      membership: MEMBERSHIP,
+    },
+  });
+  const frame = answerWith({ type, conflict });
+  const sent = answerWith({
+    type: 'hostConflict',
+    conflict: { cause: conflict.cause, host: '', address: '/a' },
+  });
+  expect(encodeFrame(frame)).toEqual(encodeFrame(sent));
+  expect(decodeFrame(encodeFrame(frame).subarray(4))).toEqual(frame);
+});
 
 test("a voter's condition lists a limited number of members", () => {
   const speed = {

@@ -1,10 +1,14 @@
 import type Database from 'better-sqlite3';
 import { combineCommands } from '../../commands/combine-commands.ts';
 import type { ContentCommand, WriteCommand } from '../../commands/command.ts';
-import { LEASE_CLOCK_LAG_MS, type LeaseCommand, MAX_LEASE_VALUES } from '../../commands/lease.ts';
+import {
+  LEASE_CLOCK_LAG_MS,
+  type LeaseCommand,
+  type LeaseConflict,
+  MAX_LEASE_VALUES,
+} from '../../commands/lease.ts';
 import type { Setting } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import type { HostConflict } from '../../vm/commands/registry.ts';
 import { SettingsTable } from '../settings/settings-table.ts';
 import { LEASE_KEYS, LeaseRows, type StoredLease } from './lease-rows.ts';
 import type { LeasedTree } from './leased-tree.ts';
@@ -29,16 +33,17 @@ export class LeaseEdits {
   }
 
   /** Returns the reason why the state of a lease forbids a write, or null. */
-  findConflict(write: WriteCommand): HostConflict | null {
+  findConflict(write: WriteCommand): LeaseConflict | null {
     const { lease } = write;
     const [only] = write.operations;
-    const conflict = (cause: HostConflict['cause'], name: string) => ({ cause, host: '', address: name });
-    if (lease && !this.#rows.held(lease)) return conflict('leaseLost', lease.name);
-    if (only?.type === 'releaseLease' && !this.#rows.held(only)) return conflict('leaseLost', only.name);
-    if (only?.type === 'acquireLease' && this.#rows.find(only.name)) return conflict('leaseHeld', only.name);
+    if (lease && !this.#rows.held(lease)) return { cause: 'leaseLost', name: lease.name };
+    if (only?.type === 'releaseLease' && !this.#rows.held(only))
+      return { cause: 'leaseLost', name: only.name };
+    if (only?.type === 'acquireLease' && this.#rows.find(only.name))
+      return { cause: 'leaseHeld', name: only.name };
     if (!lease?.ownsValues) return null;
     const paths = new Set([...this.#rows.valuesOf(lease.token), ...pathsSetBy(write)]);
-    return paths.size > MAX_LEASE_VALUES ? conflict('leaseFull', lease.name) : null;
+    return paths.size > MAX_LEASE_VALUES ? { cause: 'leaseFull', name: lease.name } : null;
   }
 
   /** Gives the values of an applied write to its lease. `LeasedTree` has taken them from their previous leases. */

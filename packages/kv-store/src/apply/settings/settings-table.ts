@@ -1,18 +1,18 @@
 import type Database from 'better-sqlite3';
 import type { ContentCommand } from '../../commands/command.ts';
-import { GATEWAY_FLAGS_LEVEL } from '../../commands/feature-level.ts';
-import type { Setting, SettingsReader } from '../../commands/state-content.ts';
+import { UNVERSIONED_SETTINGS_LEVEL } from '../../commands/feature-level.ts';
+import { type Setting, type SettingsReader, UNVERSIONED_SETTING } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { GATEWAY_FLAG_SETTING } from '../../vm/commands/registry.ts';
 import { type KeySet, readKeySet } from '../../vm/signing-keys/key-set.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../history/skipped-versions.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
 
-export function areGatewayFlags({ settings }: SettingsCommand, featureLevel: number): boolean {
+export function areUnversioned({ settings }: SettingsCommand, featureLevel: number): boolean {
   return (
-    featureLevel >= GATEWAY_FLAGS_LEVEL && settings.every(([name]) => name.startsWith(GATEWAY_FLAG_SETTING))
+    featureLevel >= UNVERSIONED_SETTINGS_LEVEL &&
+    settings.every(([name]) => name.startsWith(UNVERSIONED_SETTING))
   );
 }
 

@@ -305,19 +305,9 @@ export const CONFLICT_CAUSES = [
   'otherTenant',
   /** The data at the path `host` remain from a removed host or profile of the tenant `address`. */
   'tenantLeftData',
-  /** A strict write has a value for the data path `address`, which has children. */
-  'hasChildren',
-  /** A strict write has a list for the data path `address`, which is a branch and not a list. */
-  'notAList',
-  /** Somebody holds the lease `address`. */
-  'leaseHeld',
-  /** The acquisition that the write specifies no longer holds the lease `address`. */
-  'leaseLost',
-  /** The lease `address` would have more than `MAX_LEASE_VALUES` values. */
-  'leaseFull',
 ] as const;
 
-/** Why the hosts or leases in the state, or the shape of the data, forbid a write. */
+/** Why the hosts, profiles or networks in the state forbid a write. */
 export interface HostConflict {
   readonly cause: (typeof CONFLICT_CAUSES)[number];
   readonly host: string;
@@ -342,10 +332,3 @@ export function allNetworksOf(host: {
 }): readonly string[] {
   return [...new Set([...host.networks, ...(host.macs ?? []).map(networkNameOf)])].sort();
 }
-
-/**
- * The prefix of the settings that are gateway flags, for example that a node has been contacted by a gateway. Nodes
- * write them by themselves, so they must not wake guests or fill the history. A write that is one `setSettings` of only
- * such names creates no version. The setting that marks an unconfirmed restore has this prefix for the same reason.
- */
-export const GATEWAY_FLAG_SETTING = 'gateway/note/';

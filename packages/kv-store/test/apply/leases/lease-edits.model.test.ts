@@ -93,7 +93,7 @@ function play(
   model: Model,
   write: (operations: Operations, lease?: WriteLease) => WriteResult,
 ): void {
-  const refusal = (cause: string) => ({ type: 'hostConflict', conflict: { cause } });
+  const refusal = (cause: string) => ({ type: 'leaseConflict', conflict: { cause } });
   const expectIf = (isAllowed: unknown, result: WriteResult, cause: string, act: () => void) => {
     expect(result).toMatchObject(isAllowed ? { type: 'applied' } : refusal(cause));
     if (isAllowed) model.change(act);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { writeOf } from '../../../src/commands/command.ts';
 import type { Setting } from '../../../src/commands/state-content.ts';
-import { GATEWAY_FLAG_SETTING } from '../../../src/vm/commands/registry.ts';
+import { UNVERSIONED_SETTING } from '../../../src/commands/state-content.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
 
-const FLAG: Setting = [`${GATEWAY_FLAG_SETTING}heard/hv1`, '1'];
+const FLAG: Setting = [`${UNVERSIONED_SETTING}heard/hv1`, '1'];
 const OTHER: Setting = ['other', '1'];
 
 test.each([

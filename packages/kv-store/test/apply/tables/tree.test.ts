@@ -20,7 +20,8 @@ test('any commands have the same result as in a simple model: values, leaves, ch
       for (const command of commands) {
         const expected = naive.apply(command);
         const changes = applyCommands(state, command).batch.changes.map((change) => {
-          if (change.type === 'reset') throw new Error('no command resets the state');
+          if (change.type !== 'data' && !('hosts' in change))
+            throw new Error(`unexpected change: ${change.type}`);
           const names = change.type === 'data' ? change.paths : change.hosts;
           expect(names.length, 'each name once').toBe(new Set(names).size);
           const appeared = change.type === 'data' ? new Set(change.paths.slice(0, change.appeared)) : null;

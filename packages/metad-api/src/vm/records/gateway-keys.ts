@@ -1,7 +1,6 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
-import type { SettingsReader } from '@metad/kv-store/internal';
-import { GATEWAY_FLAG_SETTING } from '@metad/kv-store/internal/vm';
+import { type SettingsReader, UNVERSIONED_SETTING } from '@metad/kv-store/internal';
 import type { AssignedNetwork } from '../../client/vm/gateway-assignments.ts';
 import { restoredAssignments } from './assignments.ts';
 import { TENANT_RECORDS } from './tenant-rule.ts';
@@ -97,7 +96,7 @@ export function gatewayFlagsIn<Kind extends keyof GatewayFlags>(
   view: SettingsReader,
   kind: Kind,
 ): Map<string, GatewayFlags[Kind]> {
-  const prefix = `${GATEWAY_FLAG_SETTING}${kind}/`;
+  const prefix = `${UNVERSIONED_SETTING}${kind}/`;
   return new Map(
     view.settings(prefix).map(([setting, text]) => [setting.slice(prefix.length), JSON.parse(text)]),
   );
@@ -109,7 +108,7 @@ export function gatewayFlag<Kind extends keyof GatewayFlags>(
   name: string,
   value: GatewayFlags[Kind] | null,
 ): Setting {
-  return [`${GATEWAY_FLAG_SETTING}${kind}/${name}`, value === null ? '' : JSON.stringify(value)];
+  return [`${UNVERSIONED_SETTING}${kind}/${name}`, value === null ? '' : JSON.stringify(value)];
 }
 
 /**
@@ -125,7 +124,7 @@ export function restoredGatewayKeys(before: readonly Setting[]): Setting[] {
     : [
         ...keys,
         ...under(REVOKED_KEYS),
-        ...under(GATEWAY_FLAG_SETTING),
+        ...under(UNVERSIONED_SETTING),
         ...under(TENANT_RECORDS),
         ...restoredAssignments(before),
       ];

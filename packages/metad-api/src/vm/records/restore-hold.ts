@@ -1,6 +1,5 @@
 import { type Setting, writeOf } from '@metad/kv-store';
-import type { SettingsReader } from '@metad/kv-store/internal';
-import { GATEWAY_FLAG_SETTING } from '@metad/kv-store/internal/vm';
+import { type SettingsReader, UNVERSIONED_SETTING } from '@metad/kv-store/internal';
 import type { UnconfirmedRestore } from '../../client/cluster-status.ts';
 import { type Problem, unavailable } from '../../core/http/problem.ts';
 import type { Replica } from '../../core/replica.ts';
@@ -8,10 +7,10 @@ import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
 
 /**
- * A restore writes this setting into the first state of the new cluster, and the confirmation removes it. With the prefix
- * of gateway flags, the removal creates no version, and needs no new feature level.
+ * A restore writes this setting into the first state of the new cluster, and the confirmation removes it. The removal
+ * creates no version.
  */
-const HOLD_SETTING = `${GATEWAY_FLAG_SETTING}unconfirmed-restore`;
+const HOLD_SETTING = `${UNVERSIONED_SETTING}unconfirmed-restore`;
 
 export const CONFIRM_RESTORE = { type: 'setSettings', settings: [[HOLD_SETTING, '']] } as const;
 

@@ -1,3 +1,4 @@
+import type { LeaseConflict, ShapeConflict } from '@metad/kv-store';
 import { MAX_LEASE_VALUES, networkNameOf } from '@metad/kv-store/internal';
 import {
   type HostConflict,
@@ -30,8 +31,23 @@ export function leaseLost(name: string): Problem {
   return advised(lost, 'stop the work that depends on it, and acquire it again', 'acquireLease');
 }
 
+export function describeLeaseConflict({ cause, name }: LeaseConflict): Problem {
+  if (cause === 'leaseFull')
+    return tooLarge(`the lease ${name} can have at most ${MAX_LEASE_VALUES} values; use several leases`);
+  return cause === 'leaseHeld' ? leaseHeld(name) : leaseLost(name);
+}
+
+export function describeShapeConflict({ cause, path }: ShapeConflict): Problem {
+  const mismatch =
+    cause === 'notAList'
+      ? "has children that are not items of a list, so a list can't be merged into it"
+      : "has values below it, or gets some in this write, so it can't have a value itself";
+  const message = `${JSON.stringify(path)} ${mismatch}; to replace everything at that path, use POST`;
+  return detailed<Problem>({ reason: 'conflict', message }, { path });
+}
+
 /**
- * Returns the problem for a write of a host or of data that the state machine has refused. A sender that may not read hosts learns
+ * Returns the problem for a write of a host that the state machine has refused. A sender that may not read hosts learns
  * neither the name of an address's owner nor which hosts other networks have.
  */
 export function describeConflict(
@@ -123,21 +139,6 @@ export function describeConflict(
         reason: 'conflict',
         message: `the host ${name} can't have both profiles and a mapping key "profile", because the data of its profiles is served at /self/profile; rename the mapping key`,
       };
-    case 'hasChildren':
-    case 'notAList': {
-      const mismatch =
-        cause === 'notAList'
-          ? "has children that are not items of a list, so a list can't be merged into it"
-          : "has values below it, or gets some in this write, so it can't have a value itself";
-      const message = `${JSON.stringify(address)} ${mismatch}; to replace everything at that path, use POST`;
-      return detailed<Problem>({ reason: 'conflict', message }, { path: address });
-    }
-    case 'leaseHeld':
-      return leaseHeld(address);
-    case 'leaseLost':
-      return leaseLost(address);
-    case 'leaseFull':
-      return tooLarge(`the lease ${address} can have at most ${MAX_LEASE_VALUES} values; use several leases`);
     default:
       return unreachable(cause);
   }

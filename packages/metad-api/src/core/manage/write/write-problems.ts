@@ -4,7 +4,7 @@ import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
 import type { WritePlan } from '../base/write-plan.ts';
-import { describeConflict } from './conflicts.ts';
+import { describeConflict, describeLeaseConflict, describeShapeConflict } from './conflicts.ts';
 
 /**
  * Returns the problem for a write that was not applied, or whose outcome is unknown. Names of hosts and clients appear
@@ -23,6 +23,10 @@ export function problemOf(
         reason: 'keyReused',
         message: 'this Idempotency-Key was used for a different request; use a new key',
       };
+    case 'leaseConflict':
+      return describeLeaseConflict(outcome.conflict);
+    case 'shapeConflict':
+      return describeShapeConflict(outcome.conflict);
     case 'hostConflict':
       return describeConflict(outcome.conflict, {
         isUndoing: isUndo(plan.operations),
