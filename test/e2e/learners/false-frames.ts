@@ -181,7 +181,7 @@ export function otherFramesOf(
     statusCall: [{ type: 'statusCall', id: 1 }],
     statusAnswer: [{ type: 'statusAnswer', id: HUGE, text: '{' }],
     peerQueryCall: [
-      { type: 'peerQueryCall', id: 1, question: '{"type":"latest","limit":9,"ofNobody":false}' },
+      { type: 'peerQueryCall', id: 1, request: '{"type":"latest","limit":9,"ofNobody":false}' },
     ],
     peerQueryAnswer: [{ type: 'peerQueryAnswer', id: HUGE, outcome: { type: 'answered', text: '{' } }],
     digests: [{ type: 'digests', marks }],

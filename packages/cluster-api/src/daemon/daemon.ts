@@ -354,11 +354,7 @@ function createParts(
   try {
     // With `lasting: false`, the next start tries this state again. The cause may be a bug that an upgrade fixes.
     if (damage !== null) store.setStateAside(damage, { lasting: false });
-    const handlers = {
-      signToken: http.signToken.bind(http),
-      answerPeerQuery: http.answerPeerQuery.bind(http),
-    };
-    return new NodeParts({ ...options, store, advertise, http: handlers });
+    return new NodeParts({ ...options, store, advertise, memberCalls: http.memberCalls });
   } catch (error) {
     const blamed = blamingState(error, store, config);
     store.close();

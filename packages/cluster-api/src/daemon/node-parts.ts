@@ -41,10 +41,11 @@ import { PeerEventLog } from '../peers/events.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import { type SupportedLevels, supportedLevels } from '../peers/handshake/peer-identity.ts';
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
-import type { PeerHandlers } from '../peers/transport.ts';
+import type { MemberCallHandlers } from '../peers/wire/member-call-table.ts';
 import { PACKAGE_VERSION } from '../process/program.ts';
 import { SYSTEM_RUNTIME } from '../process/runtime.ts';
 import { TaskGroup } from '../process/task-group.ts';
+import { GuestRights } from '../vm/guest-rights.ts';
 import { createLeadershipParts } from './leadership-parts.ts';
 import { PeerGate } from './peer-gate.ts';
 import { Quarantine } from './quarantine.ts';
@@ -61,7 +62,7 @@ export interface NodePartsOptions {
   /** `HOST:PORT` at which the other nodes reach this one. */
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
-  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
+  readonly memberCalls: MemberCallHandlers;
   /** Called when the node cannot continue. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
 }
@@ -146,7 +147,7 @@ export class NodeParts {
     this.#gate = new PeerGate(this, {
       levels: this.#supportedLevels,
       key: this.#nodeKey,
-      http: options.http,
+      memberCalls: options.memberCalls,
     });
     this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
     this.state = StateDatabase.open(store.stateFile);
@@ -222,7 +223,7 @@ export class NodeParts {
   }
 
   #createLearners(): InvitedLearners {
-    const { config, logger, http } = this.#options;
+    const { config, logger, memberCalls } = this.#options;
     return new InvitedLearners({
       node: this.node,
       state: this.#replicatedState,
@@ -232,8 +233,13 @@ export class NodeParts {
       keyOf: (member) => this.transport.linkedPeer(member)?.key,
       requiredLevel: () => this.#featureLevels.required,
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
-      leaderCalls: { executeForwarded: (call) => this.leaderCalls.executeForwarded(call) },
-      signToken: http.signToken,
+      grantedTo: (learner) =>
+        new GuestRights(learner, {
+          node: this.node,
+          state: this.#replicatedState,
+          leaderCalls: this.leaderCalls,
+          signToken: memberCalls.token,
+        }),
       speed: this.slownessWatch,
       snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
       comparison: (frame, from) => this.dataChecks.receive(frame, from),

@@ -19,6 +19,7 @@ import type { LinkDirection, PeerEvent, PeerEventLog } from '../peers/events.ts'
 import type { Admission, PeerIdentity, SupportedLevels } from '../peers/handshake/peer-identity.ts';
 import { OtherClusterNodes } from '../peers/other-cluster-nodes.ts';
 import type { PeerHandlers, PeerTransport, SpeedHandlers } from '../peers/transport.ts';
+import type { MemberCallHandlers } from '../peers/wire/member-call-table.ts';
 import type { Quarantine } from './quarantine.ts';
 
 const UNCONFIRMED =
@@ -49,7 +50,7 @@ interface PeerGateOptions {
    * saved.
    */
   readonly key: KeyPair | null;
-  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
+  readonly memberCalls: MemberCallHandlers;
 }
 
 /**
@@ -103,7 +104,7 @@ export class PeerGate {
         parts.node.sendCommitIndex();
         return outcome;
       },
-      ...this.#options.http,
+      memberCalls: this.#options.memberCalls,
       snapshot: (frame, channel) => {
         parts.self.adopt(channel.peer.cluster);
         parts.snapshots.receive(frame, channel);

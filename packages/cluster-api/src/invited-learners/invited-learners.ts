@@ -13,7 +13,7 @@ import type { LearnerProof } from '../peers/wire/call.ts';
 import { Absences } from './absences.ts';
 import { Admissions } from './admissions.ts';
 import { decideJoin, readInvitation, stateOf } from './invitations.ts';
-import { LearnerRights, type RightsOptions } from './learner-rights.ts';
+import { type GrantedRights, LearnerRights, type RightsOptions } from './learner-rights.ts';
 import type { VoterDecision } from './links/learner-handshake.ts';
 import { LearnerLinks } from './links/learner-links.ts';
 import type { ReplicatedState } from './replicated-state.ts';
@@ -23,10 +23,10 @@ import type { VoterLists } from './voter-lists.ts';
 /** In the data directory: the private key with which a voter signs voter lists and proves itself to invited learners. */
 export const NODE_KEY_FILE = 'node-key';
 
-export interface InvitedLearnersOptions
-  extends Pick<RightsOptions, 'leaderCalls' | 'signToken' | 'snapshot' | 'comparison' | 'speed'> {
+export interface InvitedLearnersOptions extends Pick<RightsOptions, 'snapshot' | 'comparison' | 'speed'> {
   readonly node: Node;
   readonly state: ReplicatedState;
+  readonly grantedTo: (learner: NodeId) => GrantedRights;
   readonly voterLists: VoterLists;
   readonly key: KeyPair | null;
   readonly identity: () => PeerIdentity;
@@ -73,7 +73,12 @@ export class InvitedLearners {
       admit: (proof) => this.#admit(proof),
       isMember: (learner, key) => state.membership().membership.nodes.get(learner)?.instance === key,
       leads: () => node.state.role === 'leader',
-      handlersFor: (learner) => new LearnerRights(learner, { ...options, admissions: this.admissions }),
+      handlersFor: (learner) =>
+        new LearnerRights(learner, {
+          ...options,
+          admissions: this.admissions,
+          granted: options.grantedTo(learner),
+        }),
       onEvent: (event) => {
         // Each new link resets the leader's view of the learner's log, so a learner whose disk was rolled back just
         // gets the entries again, and needs no quarantine.

@@ -1,7 +1,5 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { PeerQueryOutcome } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';
@@ -9,8 +7,7 @@ import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import type { DigestMark } from './wire/frame.ts';
-import { unresponsive } from './wire/peer-query-call.ts';
-import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
+import { type CallKind, MEMBER_CALLS, type OutcomeOf, type RequestOf } from './wire/member-call-table.ts';
 
 /** The transport's view of the links that invited learners open with this node. `LearnerLinks` implements it. */
 export interface LearnerAcceptor {
@@ -43,19 +40,22 @@ export abstract class LinkRouting {
   call(to: NodeId, call: Call, timeoutMs: number, signal?: AbortSignal): Promise<CallOutcome> {
     return (
       this.linkTo(to)?.call(call, timeoutMs, signal) ??
-      Promise.resolve({ type: 'refused', error: { type: 'noLink', message: noLink(to) } })
+      Promise.resolve({
+        type: 'refused',
+        error: { type: 'noLink', message: `there is no connection to node ${to}` },
+      })
     );
   }
 
-  /** Asks a voter to sign a guest's identity token (a JWT). */
-  signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
-    return this.linkTo(to)?.signToken(request, timeoutMs) ?? Promise.resolve(signingUnavailable(noLink(to)));
-  }
-
-  queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
+  callMember<Kind extends CallKind>(
+    to: NodeId,
+    kind: Kind,
+    request: RequestOf<Kind>,
+  ): Promise<OutcomeOf<Kind>> {
+    const { timeoutMs, unanswered } = MEMBER_CALLS[kind];
     return (
-      this.linkTo(to)?.queryPeer(question, timeoutMs) ??
-      Promise.resolve(unresponsive('there is no connection to that node'))
+      this.linkTo(to)?.callMember(kind, request, timeoutMs) ??
+      Promise.resolve(unanswered('there is no connection to that node'))
     );
   }
 
@@ -74,8 +74,4 @@ export abstract class LinkRouting {
   snapshotChannel(to: NodeId): SnapshotChannel | null {
     return this.linkTo(to)?.snapshots ?? null;
   }
-}
-
-function noLink(node: NodeId): string {
-  return `there is no connection to node ${node}`;
 }

@@ -1,8 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WireError } from '@metad/kv-store/internal';
-import type { PeerQueryOutcome } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import { FrameStream } from './frame-stream.ts';
@@ -16,17 +14,22 @@ import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import { type DigestMark, encodeFrame, FRAME_HEADER_BYTES, type PeerFrame } from './wire/frame.ts';
-import { unresponsive } from './wire/peer-query-call.ts';
+import {
+  type CallKind,
+  kindOf,
+  MEMBER_CALLS,
+  type OutcomeOf,
+  perKind,
+  type RequestOf,
+} from './wire/member-call-table.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
-import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
 export type LinkHandlers = Pick<
   PeerHandlers,
   | 'receive'
   | 'call'
-  | 'signToken'
+  | 'memberCalls'
   | 'status'
-  | 'answerPeerQuery'
   | 'snapshot'
   | 'digests'
   | 'comparison'
@@ -62,17 +65,17 @@ export class PeerLink {
   readonly #socket: Duplex;
   readonly #frames: FrameStream;
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
-  readonly #tokenCalls = new OpenCalls(signingUnavailable);
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
-  readonly #peerQueries = new OpenCalls(unresponsive);
+  /** Each kind is counted separately, so that member calls do not crowd out writes. */
+  readonly #memberCalls = perKind((kind) => ({
+    sent: new OpenCalls<unknown>(MEMBER_CALLS[kind].unanswered),
+    beingAnswered: 0,
+  }));
   readonly #closeSignal = new AbortController();
   #callsBeingAnswered = 0;
   /** Cancels the membership changes among those calls, by id. */
   readonly #changesBeingAnswered = new Map<number, AbortController>();
-  /** Number of the peer's identity token requests in progress. A separate count keeps them from crowding out writes. */
-  #tokensBeingSigned = 0;
-  /** Number of the peer's status calls and peer queries in progress. */
-  #queriesBeingAnswered = 0;
+  #statusCallsBeingAnswered = 0;
   #isClosed = false;
   /** The first reason is kept, because later ones are its effects. */
   #closeReason: string | null = null;
@@ -161,30 +164,25 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Asks the peer to sign an identity token. */
-  signToken(request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
-    const hasCapacity =
-      this.#tokenCalls.size < this.#options.limits.maxCallsPerLink &&
-      this.#hasCapacity({ type: 'tokenCall', id: 0, request });
-    if (!this.#canSend() || !hasCapacity)
-      return Promise.resolve(
-        signingUnavailable(`node ${this.peer.node} is not available to sign an identity token`),
-      );
-    const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
-    this.#frames.write({ type: 'tokenCall', id, request });
-    return outcome;
+  callMember<Kind extends CallKind>(
+    kind: Kind,
+    request: RequestOf<Kind>,
+    timeoutMs: number,
+  ): Promise<OutcomeOf<Kind>> {
+    const { sent } = this.#memberCalls[kind];
+    const { isLimited, unanswered } = MEMBER_CALLS[kind];
+    const { id, outcome } = sent.expect(timeoutMs);
+    const frame = { type: `${kind}Call`, id, request } as PeerFrame;
+    const isOverLimit = isLimited && sent.size > this.#options.limits.maxCallsPerLink;
+    if (!isOverLimit && this.#canSend() && this.#hasCapacity(frame)) this.#frames.write(frame);
+    else if (isLimited) sent.settle(id, unanswered(`node ${this.peer.node} is not available`));
+    return outcome as Promise<OutcomeOf<Kind>>;
   }
 
   /** Asks an invited learner for its status. Null: it has not responded. */
   askStatus(timeoutMs: number): Promise<string | null> {
     const { id, outcome } = this.#statusCalls.expect(timeoutMs);
     this.#sendOrDrop({ type: 'statusCall', id });
-    return outcome;
-  }
-
-  queryPeer(question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
-    const { id, outcome } = this.#peerQueries.expect(timeoutMs);
-    this.#sendOrDrop({ type: 'peerQueryCall', id, question });
     return outcome;
   }
 
@@ -225,10 +223,10 @@ export class PeerLink {
    */
   #endIfRetired(): void {
     if (this.#retireTimer === null || this.direction !== 'dialled') return;
-    const sentCalls =
-      this.#calls.size + this.#tokenCalls.size + this.#statusCalls.size + this.#peerQueries.size;
-    const receivedCalls = this.#callsBeingAnswered + this.#tokensBeingSigned + this.#queriesBeingAnswered;
-    if (sentCalls + receivedCalls === 0) this.end(REPLACED);
+    let open = this.#calls.size + this.#callsBeingAnswered;
+    open += this.#statusCalls.size + this.#statusCallsBeingAnswered;
+    for (const { sent, beingAnswered } of Object.values(this.#memberCalls)) open += sent.size + beingAnswered;
+    if (open === 0) this.end(REPLACED);
   }
 
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
@@ -252,9 +250,8 @@ export class PeerLink {
     if (this.#retireTimer) clearTimeout(this.#retireTimer);
     const reason = this.#closeReason ?? 'the connection broke';
     this.#calls.abandon(`the connection to node ${this.peer.node} broke: ${reason}`);
-    this.#tokenCalls.abandon(reason);
     this.#statusCalls.abandon(reason);
-    this.#peerQueries.abandon('its connection has closed');
+    for (const { sent } of Object.values(this.#memberCalls)) sent.abandon('its connection has closed');
     for (const change of this.#changesBeingAnswered.values()) change.abort();
     this.#closeSignal.abort();
     this.#options.onClosed(this, reason);
@@ -358,31 +355,11 @@ export class PeerLink {
       case 'cancel':
         this.#changesBeingAnswered.get(frame.id)?.abort();
         return;
-      case 'tokenCall':
-        void this.#answerTokenCall(frame.id, frame.request);
-        return;
-      case 'tokenAnswer':
-        this.#tokenCalls.settle(frame.id, frame.outcome);
-        return;
       case 'statusCall':
-        void this.#answerQuery(this.#options.handlers.status?.(), (text) => ({
-          type: 'statusAnswer',
-          id: frame.id,
-          text,
-        }));
+        void this.#answerStatusCall(frame.id);
         return;
       case 'statusAnswer':
         this.#statusCalls.settle(frame.id, frame.text);
-        return;
-      case 'peerQueryCall':
-        void this.#answerQuery(this.#options.handlers.answerPeerQuery?.(frame.question), (outcome) => ({
-          type: 'peerQueryAnswer',
-          id: frame.id,
-          outcome,
-        }));
-        return;
-      case 'peerQueryAnswer':
-        this.#peerQueries.settle(frame.id, frame.outcome);
         return;
       case 'snapshot':
         this.#options.handlers.snapshot(frame.frame, this.snapshots);
@@ -406,6 +383,9 @@ export class PeerLink {
           this.peer,
         );
         return;
+      default:
+        if ('request' in frame) void this.#answerMemberCall(kindOf(frame), frame.id, frame.request);
+        else if ('outcome' in frame) this.#memberCalls[kindOf(frame)].sent.settle(frame.id, frame.outcome);
     }
   }
 
@@ -421,25 +401,30 @@ export class PeerLink {
     else this.#frames.write({ type: 'answer', id, outcome });
   }
 
-  /** Answers a token call. The response may be dropped: the peer then asks another voter. */
-  async #answerTokenCall(id: number, request: SigningRequest): Promise<void> {
+  /** The response is dropped if the queue is full. The peer's call then ends at its time limit. */
+  async #answerMemberCall<Kind extends CallKind>(
+    kind: Kind,
+    id: number,
+    request: RequestOf<Kind>,
+  ): Promise<void> {
     const { handlers, limits } = this.#options;
-    this.#tokensBeingSigned += 1;
-    const signed =
-      this.#tokensBeingSigned <= limits.maxCallsPerLink ? await handlers.signToken?.(request) : undefined;
-    this.#tokensBeingSigned -= 1;
-    this.#sendOrDrop({
-      type: 'tokenAnswer',
-      id,
-      outcome: signed ?? signingUnavailable('this node cannot sign an identity token now'),
-    });
+    const handler = handlers.memberCalls?.[kind];
+    if (handler === undefined) return;
+    const { isLimited, unanswered } = MEMBER_CALLS[kind];
+    const calls = this.#memberCalls[kind];
+    calls.beingAnswered += 1;
+    const isOverLimit = isLimited && calls.beingAnswered > limits.maxCallsPerLink;
+    const outcome = isOverLimit ? unanswered('this node has too many open calls') : await handler(request);
+    calls.beingAnswered -= 1;
+    this.#sendOrDrop({ type: `${kind}Answer`, id, outcome } as PeerFrame);
   }
 
-  async #answerQuery<T>(answer: Promise<T> | undefined, frameOf: (answer: T) => PeerFrame): Promise<void> {
-    if (answer === undefined) return;
-    this.#queriesBeingAnswered += 1;
-    this.#sendOrDrop(frameOf(await answer));
-    this.#queriesBeingAnswered -= 1;
+  async #answerStatusCall(id: number): Promise<void> {
+    const text = this.#options.handlers.status?.();
+    if (text === undefined) return;
+    this.#statusCallsBeingAnswered += 1;
+    this.#sendOrDrop({ type: 'statusAnswer', id, text: await text });
+    this.#statusCallsBeingAnswered -= 1;
   }
 
   async #outcomeOf(id: number, call: Call): Promise<CallOutcome> {

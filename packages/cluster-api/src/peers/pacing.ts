@@ -1,6 +1,6 @@
 import type { Message } from '@metad/raft-core';
-import { SMALL_FRAME_BYTES } from './bulk-queue.ts';
 import type { PeerFrame } from './wire/frame.ts';
+import { kindOf, MEMBER_CALLS } from './wire/member-call-table.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
 
 // Separates the bulk data of a link from heartbeats and other frames that must not wait behind it.
@@ -44,10 +44,10 @@ export function isBulk(frame: PeerFrame): boolean {
     case 'snapshot':
     case 'comparison':
       return true;
-    case 'peerQueryAnswer':
-      return frame.outcome.type === 'answered' && frame.outcome.text.length > SMALL_FRAME_BYTES;
-    default:
+    case 'answer':
       return false;
+    default:
+      return 'outcome' in frame && MEMBER_CALLS[kindOf(frame)].isBulk?.(frame.outcome as never) === true;
   }
 }
 

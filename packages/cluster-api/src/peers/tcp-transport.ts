@@ -1,7 +1,5 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { PeerQueryOutcome } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import { assert, type LogId, type NodeId, type NodeRecord, ZERO_LOG_ID } from '@metad/raft-core';
 import type { DialOutcome } from './dial.ts';
 import { type DialResult, PeerDialer } from './dialer.ts';
@@ -20,7 +18,6 @@ import { MemberDials } from './member-dials.ts';
 import type { IdentifyOutcome, PeerHandlers, PeerTransport } from './transport.ts';
 import type { DigestMark } from './wire/frame.ts';
 import { type ProtocolRange, SUPPORTED_PROTOCOLS } from './wire/protocol.ts';
-import type { TokenOutcome } from './wire/token-call.ts';
 
 export interface TcpTransportOptions {
   readonly handlers: PeerHandlers;
@@ -41,7 +38,7 @@ export interface TcpTransportOptions {
   readonly locate?: (node: NodeId, recorded: string) => string;
 }
 
-export interface TcpTransport extends PeerTransport {
+export interface TcpTransport extends PeerTransport, Pick<LinkRouting, 'callMember'> {
   /**
    * Handles an incoming connection, from the 'upgrade' event of the cluster port's server. Answers every request and
    * never throws.
@@ -58,9 +55,6 @@ export interface TcpTransport extends PeerTransport {
   hasOutdatedLinks(): boolean;
   /** Sends an additional ping, to measure the round trip. */
   ping(to: NodeId): void;
-  /** Asks a voter to sign an identity token. */
-  signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome>;
-  queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome>;
   /** How long this node has had no link with a member. Null if it has one, and for an invited learner. */
   awayMs(node: NodeId): number | null;
 }

@@ -1,21 +1,19 @@
-import type { PeerQueryOutcome } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import type { DigestMark } from './wire/frame.ts';
+import type { MemberCallHandlers } from './wire/member-call-table.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import type { SpeedReport } from './wire/speed-report.ts';
-import type { TokenOutcome } from './wire/token-call.ts';
 
 // The interfaces between a node and its peer connections. A link is an open, authenticated connection with one peer. It
 // carries frames: Raft messages, calls that expect a response, snapshots, digests and pings. A digest is a hash of all
 // entries that a node has applied; nodes compare them to find diverged data.
 //
-// invited/voter-links.ts implements the transport of an invited learner. tcp-transport.ts implements that of all other
-// nodes, the trusted ones.
+// invited-learners/links/voter-links.ts implements the transport of an invited learner. tcp-transport.ts implements that
+// of all other nodes, the trusted ones.
 
 export interface PeerHandlers {
   /**
@@ -34,12 +32,10 @@ export interface PeerHandlers {
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
   /** Executes a call that another node has forwarded. `signal` cancels a membership change. Never rejects. */
   call(call: Call, from: PeerIdentity, signal?: AbortSignal): Promise<CallOutcome>;
-  /** Signs an identity token at a peer's request. Never rejects. Default: refuses. */
-  signToken?(request: SigningRequest): Promise<TokenOutcome>;
+  /** A member call of a kind that has no handler gets no response. */
+  readonly memberCalls?: Partial<MemberCallHandlers>;
   /** Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no response. */
   status?(): Promise<string>;
-  /** Answers a peer query. Never rejects. Default: no response. */
-  answerPeerQuery?(question: string): Promise<PeerQueryOutcome>;
   /** Handles a frame of a snapshot transfer. Responses go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   digests(marks: readonly DigestMark[], from: PeerIdentity): void;

@@ -9,11 +9,10 @@ import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
 import { INVITED_LINK_PROOF } from '../../src/invited-learners/links/learner-handshake.ts';
 import { DEFAULT_PEER_LIMITS } from '../../src/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../src/peers/link.ts';
-import { unresponsive } from '../../src/peers/wire/peer-query-call.ts';
 import { DONE, TestPeer, until } from '../support/peer-harness.ts';
 
 const LONG_MS = 3_600_000;
-const QUERY_OUTCOME = unresponsive('it is not serving');
+const QUERY_OUTCOME = { type: 'silent', reason: 'it is not serving' } as const;
 const ignore = (): void => undefined;
 
 /** Both ends of one link. Each answers a question when `gate` resolves. */
@@ -22,7 +21,7 @@ function linkedEnds(gate: () => Promise<void>, sockets = duplexPair()) {
     receive: () => null,
     call: async () => DONE,
     status: () => gate().then(() => 'well'),
-    answerPeerQuery: () => gate().then(() => QUERY_OUTCOME),
+    memberCalls: { peerQuery: () => gate().then(() => QUERY_OUTCOME) },
     snapshot: ignore,
     digests: ignore,
     clock: ignore,
@@ -59,7 +58,8 @@ test.for([
     asked.resolve();
     return gate.promise;
   });
-  const answer = kind === 'peer query' ? ends[end].queryPeer('{}', LONG_MS) : ends[end].askStatus(LONG_MS);
+  const answer =
+    kind === 'peer query' ? ends[end].callMember('peerQuery', '{}', LONG_MS) : ends[end].askStatus(LONG_MS);
   await asked.promise;
   ends.dialled.retire();
   expect(ends.socket.writable).toBe(true);

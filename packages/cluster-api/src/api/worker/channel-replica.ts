@@ -18,13 +18,21 @@ import type {
   ReplicaStatus,
 } from '@metad/metad-api';
 import type { PeerQueryOutcome, Result } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
-import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
+import {
+  type CallKind,
+  MEMBER_CALLS,
+  type MemberCallHandlers,
+  type OutcomeOf,
+  perKind,
+  type RequestOf,
+} from '../../peers/wire/member-call-table.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import type { AppliedVersion } from './applied-version.ts';
 import {
+  type ConsensusCalls,
+  limitOf,
   type PackedOutcomes,
   type ReloadedSettings,
   sharedMonotonicMs,
@@ -32,7 +40,7 @@ import {
   type ToHttp,
 } from './messages.ts';
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
-import { PeerQueryChannel } from './peer-query-channel.ts';
+import { ThreadCalls } from './thread-calls.ts';
 
 /** Commands of this size are moved to the consensus thread, because a message copies its bytes twice. */
 const MOVED_BYTES = 64 * 1024;
@@ -46,10 +54,15 @@ export class ChannelReplica implements Replica {
     read: (reader) => this.#read(reader),
     openCursor: () => this.#openCursor(),
   };
-  /** Handles another node's request to sign an identity token. */
-  onSigningRequest = (_request: SigningRequest, answer: (outcome: TokenOutcome) => void): void =>
-    answer(signingUnavailable('this node does not sign identity tokens'));
-  readonly peerQueries = new PeerQueryChannel((message) => this.#post(message));
+  /** The calls between this thread and the consensus thread. Writes are not calls, because they are sent in batches. */
+  readonly calls = new ThreadCalls<MemberCallHandlers, ConsensusCalls>(
+    perKind(
+      (kind) => (request: RequestOf<CallKind>) => this.#answerMember(kind, request),
+    ) as MemberCallHandlers,
+    (message) => this.#post(message),
+  );
+  #members: { readonly handlers: MemberCallHandlers; readonly onError: (error: unknown) => void } | null =
+    null;
   readonly #database: StateDatabase;
   readonly #channel: MessagePort;
   readonly #maxEntryBytes: number;
@@ -61,11 +74,6 @@ export class ChannelReplica implements Replica {
   readonly #onReload: (settings: ReloadedSettings) => void;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
   readonly #proposals = new Map<number, (outcome: ProposeOutcome) => void>();
-  readonly #previews = new Map<number, (outcome: PreviewOutcome) => void>();
-  readonly #barriers = new Map<number, (outcome: BarrierOutcome) => void>();
-  readonly #metrics = new Map<number, (text: string) => void>();
-  readonly #tasks = new Map<number, (result: Result | Error) => void>();
-  readonly #tokens = new Map<number, (outcome: TokenOutcome) => void>();
   readonly #watch = new ThreadWatch('consensus', () => this.#post({ type: 'ping' }));
   /** The read barrier that callers can still share, because it has not begun yet. */
   #openBarrier: Promise<BarrierOutcome> | null = null;
@@ -74,7 +82,6 @@ export class ChannelReplica implements Replica {
   #lastProposal = 0;
   #status: ReplicaStatus;
   #isStopping = false;
-  #lastId = 0;
   /** How far the cluster's time is ahead of `sharedMonotonicMs`. Null until the first read barrier reports it. */
   #clockOffsetMs: number | null = null;
   /** The version of the last batch that the subscribers got. The state may be ahead of it. */
@@ -122,7 +129,7 @@ export class ChannelReplica implements Replica {
         return;
       case 'stop':
         this.#watch.stop();
-        this.peerQueries.stop();
+        this.calls.abandon('this node is stopping');
         this.#onStop();
         return;
       case 'applied':
@@ -144,31 +151,8 @@ export class ChannelReplica implements Replica {
         if (message.batch !== null) this.#takeBatch(message.batch);
         this.#takeOutcomes(message);
         return;
-      case 'barrier':
-        this.#clockOffsetMs = message.clockOffsetMs ?? this.#clockOffsetMs;
-        settle(this.#barriers, message.id, message.outcome);
-        return;
-      case 'previewed':
-        settle(this.#previews, message.id, message.outcome);
-        return;
-      case 'tokenDone':
-        settle(this.#tokens, message.id, message.outcome);
-        return;
-      case 'signToken':
-        this.onSigningRequest(message.request, (outcome) =>
-          this.#post({ type: 'tokenDone', id: message.id, outcome }),
-        );
-        return;
-      case 'peerQuery':
-      case 'peerAnswer':
-        this.peerQueries.receive(message);
-        return;
-      case 'metrics':
-        settle(this.#metrics, message.id, message.text);
-        return;
-      case 'taskDone':
-        settle(this.#tasks, message.id, message.result);
-        return;
+      default:
+        this.calls.receive(message);
     }
   }
 
@@ -188,12 +172,7 @@ export class ChannelReplica implements Replica {
     const bytes = encodeCommand(write);
     if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
     // The bytes may be a view of a larger buffer, and postMessage would copy that whole buffer.
-    return this.#ask(this.#previews, (id) => ({
-      type: 'preview',
-      id,
-      command: new Uint8Array(bytes),
-      options,
-    }));
+    return this.calls.call('preview', { command: new Uint8Array(bytes), options });
   }
 
   #refuseSize({ byteLength }: Uint8Array): Promise<Extract<ProposeOutcome, { type: 'refused' }>> {
@@ -227,7 +206,10 @@ export class ChannelReplica implements Replica {
     this.#openBarrier ??= new Promise((resolve) => {
       setImmediate(() => {
         this.#openBarrier = null;
-        resolve(this.#ask(this.#barriers, (id) => ({ type: 'barrier', id })));
+        void this.calls.call('barrier', null).then(({ outcome, clockOffsetMs }) => {
+          this.#clockOffsetMs = clockOffsetMs ?? this.#clockOffsetMs;
+          resolve(outcome);
+        });
       });
     });
     return this.#openBarrier;
@@ -242,26 +224,18 @@ export class ChannelReplica implements Replica {
     return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
   }
 
-  forwardToken(to: number, request: SigningRequest): Promise<TokenOutcome> {
-    return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, request }));
+  survey(to: number, request: string): Promise<PeerQueryOutcome> {
+    return this.calls.call('peerQuery', { to, request }, { limit: limitOf('peerQuery') });
   }
 
-  /** Sends a peer query: asks another member about its request log, its gateways or its manage address. */
-  survey(node: number, question: string): Promise<PeerQueryOutcome> {
-    return this.peerQueries.ask(node, question);
-  }
-
-  /** Returns the metrics of the consensus thread, in the text format of Prometheus. */
-  consensusMetrics(): Promise<string> {
-    return this.#ask(this.#metrics, (id) => ({ type: 'metrics', id }));
+  /** Begins to serve the calls of other members. If a handler rejects, `onError` gets the error and the call fails. */
+  serveMembers(handlers: MemberCallHandlers, onError: (error: unknown) => void): void {
+    this.#members = { handlers, onError };
   }
 
   /** Runs a task in the consensus thread. Rejects when it fails because of a bug or a fault. */
   async runTask(task: NodeTask | InvitationTask | DebugTask, signal?: AbortSignal): Promise<Result> {
-    const result = await this.#ask(this.#tasks, (id) => {
-      signal?.addEventListener('abort', () => this.#post({ type: 'abortTask', id }));
-      return { type: 'task', id, task };
-    });
+    const result = await this.calls.call('task', task, { signal });
     if (result instanceof Error) throw result;
     return result;
   }
@@ -273,6 +247,17 @@ export class ChannelReplica implements Replica {
 
   status(): ReplicaStatus {
     return this.#watch.isStuck ? { ...this.#status, isStuck: true } : this.#status;
+  }
+
+  async #answerMember<Kind extends CallKind>(kind: Kind, request: RequestOf<Kind>): Promise<OutcomeOf<Kind>> {
+    const { unanswered } = MEMBER_CALLS[kind];
+    if (this.#members === null) return unanswered('it is not serving');
+    try {
+      return await this.#members.handlers[kind](request);
+    } catch (error) {
+      this.#members.onError(error);
+      return unanswered('it failed to process the request; see its log');
+    }
   }
 
   #read<T>(reader: (view: StateView) => T): T {
@@ -327,9 +312,15 @@ export class ChannelReplica implements Replica {
   #takeOutcomes({ applied, others }: PackedOutcomes): void {
     for (let i = 0; i + 1 < applied.length; i += 2) {
       const outcome = { type: 'applied', version: version(applied[i + 1] ?? 0), repeated: false } as const;
-      settle(this.#proposals, applied[i] ?? 0, outcome);
+      this.#settleProposal(applied[i] ?? 0, outcome);
     }
-    for (const { id, outcome } of others) settle(this.#proposals, id, outcome);
+    for (const { id, outcome } of others) this.#settleProposal(id, outcome);
+  }
+
+  #settleProposal(id: number, outcome: ProposeOutcome): void {
+    const resolve = this.#proposals.get(id);
+    this.#proposals.delete(id);
+    resolve?.(outcome);
   }
 
   #reopen(file: string): void {
@@ -346,21 +337,7 @@ export class ChannelReplica implements Replica {
     this.#post({ type: 'propose', proposals, postedAt: performance.timeOrigin + performance.now() }, moved);
   }
 
-  #ask<T>(waiting: Map<number, (answer: T) => void>, message: (id: number) => ToConsensus): Promise<T> {
-    return new Promise((resolve) => {
-      const id = ++this.#lastId;
-      waiting.set(id, resolve);
-      this.#post(message(id));
-    });
-  }
-
   #post(message: ToConsensus, moved: ArrayBuffer[] = []): void {
     this.#channel.postMessage(message, moved);
   }
-}
-
-function settle<T>(waiting: Map<number, (answer: T) => void>, id: number, answer: T): void {
-  const resolve = waiting.get(id);
-  waiting.delete(id);
-  resolve?.(answer);
 }

@@ -2,8 +2,6 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import { type AppliedBatch, StoreError, type Version, type WriteResult } from '@metad/kv-store';
 import { startWorker } from '@metad/kv-store/internal';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import type { PeerQueryOutcome } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
@@ -13,33 +11,36 @@ import { trustedNodes } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { removalMessage } from '../../node/consensus/node-state.ts';
 import type { WriteTrace } from '../../node/metrics/write-trace.ts';
-import { OpenCalls } from '../../peers/open-calls.ts';
 import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
-import { unresponsive } from '../../peers/wire/peer-query-call.ts';
-import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
+import {
+  type CallKind,
+  MEMBER_CALLS,
+  type MemberCallHandlers,
+  type OutcomeOf,
+  perKind,
+  type RequestOf,
+} from '../../peers/wire/member-call-table.ts';
 import { HTTP_THREAD_HEAP } from '../../process/heap.ts';
 import { startLogThread } from '../../process/log-output.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import { ListenError } from '../ports/server-port.ts';
 import type { ClusterApi } from '../routes/cluster-api.ts';
-import type { InvitationTask } from '../routes/invitation-tasks.ts';
-import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import { AppliedVersion } from './applied-version.ts';
 import {
+  type ConsensusCalls,
   type HttpPorts,
   type HttpThreadData,
+  limitOf,
   type ReloadedSettings,
+  type SentMemberCalls,
   type ServeMessage,
   sharedMonotonicMs,
   type ToConsensus,
 } from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
-import { PEER_QUERY_TIMEOUT_MS, PeerQueryChannel } from './peer-query-channel.ts';
-
-/** How long a voter may take to sign an identity token. It may have to wait for an election. */
-const TOKEN_TIMEOUT_MS = 2500;
+import { ThreadCalls } from './thread-calls.ts';
 
 export interface HttpThreadOptions {
   readonly config: NodeConfig;
@@ -56,7 +57,7 @@ export interface ServedNode {
   readonly hasAppliedLog: () => boolean;
   readonly router: CallRouter;
   readonly previews: Pick<Previews, 'run'>;
-  readonly transport: Pick<TcpTransport, 'signToken' | 'queryPeer'>;
+  readonly transport: Pick<TcpTransport, 'callMember'>;
   /** How long a member has had no link with this node; null or 0 if it has one. */
   readonly awayMs: (member: NodeId) => number | null;
   /** The cluster's time; null if it is not known yet. */
@@ -81,14 +82,22 @@ export interface ServedNode {
  * flood of reads never delays a heartbeat. The two threads ping each other, and each reports when the other is stuck.
  */
 export class HttpThreadHandle {
+  /** Passes the calls of other members to the HTTP thread. */
+  readonly memberCalls = perKind((kind) => (request: RequestOf<CallKind>) => {
+    if (this.#served === null || this.#stopping)
+      return Promise.resolve(MEMBER_CALLS[kind].unanswered('it is not serving'));
+    return this.#calls.call(kind, request, { limit: limitOf(kind) });
+  }) as MemberCallHandlers;
   readonly #options: HttpThreadOptions;
   readonly #worker: Worker;
   readonly #channel: MessagePort;
   readonly #appliedVersion = new AppliedVersion();
   readonly #outbox: Outbox;
-  readonly #tasks = new Map<number, AbortController>();
-  readonly #tokenCalls = new OpenCalls(signingUnavailable);
-  readonly #peerQueries = new PeerQueryChannel((message) => this.#outbox.post(message));
+  readonly #calls = new ThreadCalls<ConsensusCalls, MemberCallHandlers>(this.#offeredCalls(), (message) => {
+    // A task's result may contain a stream, which can only be transferred.
+    const { stream } = Object(message.type === 'answer' && message.result);
+    this.#outbox.post(message, stream instanceof ReadableStream ? [stream] : []);
+  });
   #served: ServedNode | null = null;
   #watch: ThreadWatch | null = null;
   /** Settles the promise of `listening`. Null once the ports are open. */
@@ -119,8 +128,7 @@ export class HttpThreadHandle {
       this.#worker.on('exit', (code) => {
         this.#watch?.stop();
         this.#accepting.resolve(false);
-        this.#tokenCalls.abandon('this node is stopping');
-        this.#peerQueries.stop();
+        this.#calls.abandon('this node is stopping');
         if (!this.#stopping) this.#fail(new Error(`the HTTP thread exited unexpectedly with code ${code}`));
         resolve();
       });
@@ -139,11 +147,6 @@ export class HttpThreadHandle {
     const { node, stateFile } = served;
     this.#served = served;
     this.#appliedVersion.set(node.version);
-    this.#peerQueries.answer = async (to, question) => {
-      const outcome = await served.transport.queryPeer(nodeId(to), question, PEER_QUERY_TIMEOUT_MS);
-      const awayMs = served.awayMs(nodeId(to));
-      return outcome.type === 'silent' && awayMs ? { ...outcome, awayMs } : outcome;
-    };
     const serve: ServeMessage = {
       type: 'serve',
       stateFile,
@@ -171,21 +174,6 @@ export class HttpThreadHandle {
   /** Resolves to true when the metadata port first accepts connections, or to false if the thread ends before that. */
   get accepting(): Promise<boolean> {
     return this.#accepting.promise;
-  }
-
-  /** Has the HTTP thread sign an identity token for another node. */
-  signToken(request: SigningRequest): Promise<TokenOutcome> {
-    if (this.#served === null || this.#stopping)
-      return Promise.resolve(signingUnavailable('this node is starting or stopping'));
-    const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
-    this.#outbox.post({ type: 'signToken', id, request });
-    return outcome;
-  }
-
-  /** Passes another member's peer query to the HTTP thread; see `PeerQueryChannel`. */
-  answerPeerQuery(question: string): Promise<PeerQueryOutcome> {
-    if (this.#served === null || this.#stopping) return Promise.resolve(unresponsive('it is not serving'));
-    return this.#peerQueries.ask(this.#served.node.id, question);
   }
 
   /** Keeps serving, but closes each connection after its next response. */
@@ -230,10 +218,10 @@ export class HttpThreadHandle {
       case 'propose':
         unpackProposals(message.proposals, (id, command) => this.#propose(id, command, message.postedAt));
         return;
-      case 'preview':
-        void this.#service.previews
-          .run(message.command, message.options)
-          .then((outcome) => this.#outbox.post({ type: 'previewed', id: message.id, outcome }));
+      case 'call':
+      case 'answer':
+      case 'abort':
+        this.#calls.receive(message);
         return;
       case 'ping':
         this.#channel.postMessage({ type: 'pong' });
@@ -241,36 +229,12 @@ export class HttpThreadHandle {
       case 'pong':
         this.#watch?.noteAnswer();
         return;
-      case 'barrier':
-        void this.#passBarrier(message.id);
-        return;
-      case 'forwardToken':
-        void this.#service.transport
-          .signToken(nodeId(message.to), message.request, TOKEN_TIMEOUT_MS)
-          .then((outcome) => this.#outbox.post({ type: 'tokenDone', id: message.id, outcome }));
-        return;
-      case 'tokenDone':
-        this.#tokenCalls.settle(message.id, message.outcome);
-        return;
-      case 'peerQuery':
-      case 'peerAnswer':
-        this.#peerQueries.receive(message);
-        return;
-      case 'metrics':
-        void this.#sendMetrics(message.id);
-        return;
       case 'reopened':
         this.#service.onReopened();
         return;
       case 'listening':
         this.#pendingListen?.done(message.ports);
         this.#pendingListen = null;
-        return;
-      case 'task':
-        void this.#runTask(message.id, message.task);
-        return;
-      case 'abortTask':
-        this.#tasks.get(message.id)?.abort();
         return;
       case 'serving':
         this.#pendingServe?.done();
@@ -312,33 +276,41 @@ export class HttpThreadHandle {
     else if (!this.#service.survives(error, file)) this.#service.onFailedRequest();
   }
 
-  async #sendMetrics(id: number): Promise<void> {
-    const text = await this.#service.metrics().catch((error: unknown) => {
-      if (!this.#service.survives(error)) this.#fail(error);
-      return '';
-    });
-    this.#outbox.post({ type: 'metrics', id, text });
+  #offeredCalls(): ConsensusCalls {
+    const toMembers = perKind(
+      (kind) =>
+        ({ to, request }: { to: number; request: RequestOf<CallKind> }) =>
+          this.#callMember(nodeId(to), kind, request),
+    );
+    return {
+      ...(toMembers as SentMemberCalls),
+      preview: ({ command, options }) => this.#service.previews.run(command, options),
+      barrier: async () => {
+        const outcome = await this.#service.node.readBarrier();
+        const now = this.#service.now();
+        return { outcome, clockOffsetMs: now === null ? null : now - sharedMonotonicMs() };
+      },
+      metrics: () =>
+        this.#service.metrics().catch((error: unknown) => {
+          if (!this.#service.survives(error)) this.#fail(error);
+          return '';
+        }),
+      task: (task, signal = new AbortController().signal) =>
+        this.#service.clusterApi
+          .runTask(task, signal)
+          .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error)))),
+    };
   }
 
-  async #passBarrier(id: number): Promise<void> {
-    const outcome = await this.#service.node.readBarrier();
-    const now = this.#service.now();
-    this.#outbox.post({
-      type: 'barrier',
-      id,
-      outcome,
-      ...(now !== null && { clockOffsetMs: now - sharedMonotonicMs() }),
-    });
-  }
-
-  async #runTask(id: number, task: NodeTask | InvitationTask | DebugTask): Promise<void> {
-    const client = new AbortController();
-    this.#tasks.set(id, client);
-    const result = await this.#service.clusterApi
-      .runTask(task, client.signal)
-      .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
-    this.#tasks.delete(id);
-    this.#outbox.post({ type: 'taskDone', id, result }, 'stream' in result ? [result.stream] : []);
+  async #callMember<Kind extends CallKind>(
+    to: NodeId,
+    kind: Kind,
+    request: RequestOf<Kind>,
+  ): Promise<OutcomeOf<Kind>> {
+    const outcome = await this.#service.transport.callMember(to, kind, request);
+    const { withAbsence } = MEMBER_CALLS[kind];
+    const awayMs = this.#service.awayMs(to);
+    return withAbsence && awayMs ? withAbsence(outcome, awayMs) : outcome;
   }
 
   #propose(id: number, command: Uint8Array, postedAt: number): void {

@@ -10,7 +10,6 @@ import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
 import { isReadDamage, mayComeFrom } from '../../node/integrity/errors.ts';
-import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
 import { createLogger, type Logger, programOutput } from '../../process/logger.ts';
 import { saveCompiledCode } from '../../process/program.ts';
@@ -37,7 +36,7 @@ import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
 import { ADDRESS_QUERY, MemberDirectory } from './member-directory.ts';
 import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
-import { accessLog, answerPeerQueries } from './request-log.ts';
+import { accessLog } from './request-log.ts';
 import { serveStaleSwitch } from './serve-stale.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
@@ -268,13 +267,28 @@ function serveNode(
       post(file ? { type: 'readDamage', file, message: reasonOf(err) } : { type: 'requestFailed' });
     }
   };
-  const signer = startSigner(replica, { config, logger, onError });
+  const signer = new Signer({
+    node: config.id,
+    dataDir: config.dataDir,
+    replica,
+    forward: (to, request) => replica.calls.call('token', { to, request }),
+    logger,
+    onError,
+  });
+  signer.start();
   const ownAddress = gatewayAddressOf(config, ports.open.manage[0]?.number ?? 0);
   const directory = new MemberDirectory({ replica, ownAddress, isInvited: config.start.type === 'invited' });
   const apps = createApps(replica, { config, ports, logger, signer, directory, onError, isRestart });
-  const answer = async (query: string) =>
-    query === ADDRESS_QUERY ? ownAddress : apps.observations.answer(query);
-  answerPeerQueries(replica.peerQueries, answer, onError);
+  replica.serveMembers(
+    {
+      token: (request) => signer.signForPeer(request),
+      peerQuery: async (query) => ({
+        type: 'answered',
+        text: query === ADDRESS_QUERY ? ownAddress : await apps.observations.answer(query),
+      }),
+    },
+    onError,
+  );
   let hasServed = false;
   /**
    * Clients may treat any response of the metadata port as data, so the port refuses connections while the node cannot
@@ -343,26 +357,6 @@ function manageListener({ manage }: MetadApps, replica: ChannelReplica, config: 
   return config.console === false ? manage.listener : withConsole(manage.listener);
 }
 
-function startSigner(
-  replica: ChannelReplica,
-  {
-    config,
-    logger,
-    onError,
-  }: { readonly config: NodeConfig; readonly logger: Logger; readonly onError: (error: unknown) => void },
-): Signer {
-  const forward = replica.forwardToken.bind(replica);
-  const signer = new Signer({ node: config.id, dataDir: config.dataDir, replica, forward, logger, onError });
-  replica.onSigningRequest = (request, answer) => {
-    signer.signForPeer(request).then(answer, (error: unknown) => {
-      onError(error);
-      answer(signingUnavailable('this node failed to sign the identity token; see its log'));
-    });
-  };
-  signer.start();
-  return signer;
-}
-
 /** Creates the metadata API and the manage API, with their metrics. */
 function createApps(
   replica: ChannelReplica,
@@ -401,7 +395,7 @@ function createApps(
     metrics: async () => {
       const httpMetrics = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
       const parts = [
-        await replica.consensusMetrics(),
+        await replica.calls.call('metrics', null),
         httpMetrics,
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),

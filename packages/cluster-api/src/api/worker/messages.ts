@@ -1,13 +1,17 @@
 import type { PreviewOptions } from '@metad/kv-store/internal';
 import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
 import type { Result } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { NodeConfig } from '../../config/node-config.ts';
-import type { TokenOutcome } from '../../peers/wire/token-call.ts';
+import {
+  type CallKind,
+  MEMBER_CALLS,
+  type OutcomeOf,
+  type RequestOf,
+} from '../../peers/wire/member-call-table.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
-import type { PeerQueryMessage } from './peer-query-channel.ts';
+import type { CallMessage } from './thread-calls.ts';
 
 // The messages on the channel between the consensus thread (`HttpThreadHandle`) and the HTTP thread (`ChannelReplica`).
 
@@ -31,40 +35,42 @@ export interface ServeMessage {
 /** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
 type Liveness = { readonly type: 'ping' } | { readonly type: 'pong' };
 
-/** The response to `forwardToken` and to `signToken`. */
-type TokenDone = { readonly type: 'tokenDone'; readonly id: number; readonly outcome: TokenOutcome };
+/** The calls of the HTTP thread to the consensus thread. In the other direction, the only calls are `MemberCallHandlers`. */
+export type ConsensusCalls = SentMemberCalls & {
+  /** A dry run of a write. */
+  readonly preview: (request: { command: Uint8Array; options: PreviewOptions }) => Promise<PreviewOutcome>;
+  /** A read barrier. `clockOffsetMs` is how far the cluster's time is ahead of `sharedMonotonicMs`, if that is known. */
+  readonly barrier: (request: null) => Promise<{ outcome: BarrierOutcome; clockOffsetMs: number | null }>;
+  /** The metrics of the consensus thread, in the text format of Prometheus. */
+  readonly metrics: (request: null) => Promise<string>;
+  /** An operator's request from the manage port. An error means that it failed because of a bug or a fault. */
+  readonly task: (
+    task: NodeTask | InvitationTask | DebugTask,
+    signal?: AbortSignal,
+  ) => Promise<Result | Error>;
+};
 
-/** HTTP thread → consensus thread. The response to a request has the same `id`. */
+/** Each function sends a member call to the member `to`. */
+export type SentMemberCalls = {
+  readonly [Kind in CallKind]: (call: { to: number; request: RequestOf<Kind> }) => Promise<OutcomeOf<Kind>>;
+};
+
+/** The limit of a member call between the threads. It is longer than that of the link, whose failure is more precise. */
+export function limitOf<Kind extends CallKind>(kind: Kind) {
+  const { timeoutMs, unanswered } = MEMBER_CALLS[kind];
+  return { ms: 2 * timeoutMs, unanswered };
+}
+
+/** HTTP thread → consensus thread. */
 export type ToConsensus =
   | Liveness
-  | PeerQueryMessage
+  | CallMessage
   | {
       readonly type: 'propose';
       readonly proposals: PackedProposals;
       /** Milliseconds since 1970. */
       readonly postedAt: number;
     }
-  /** Asks for a dry run of a write. */
-  | {
-      readonly type: 'preview';
-      readonly id: number;
-      readonly command: Uint8Array;
-      readonly options: PreviewOptions;
-    }
-  /** Asks for a read barrier. */
-  | { readonly type: 'barrier'; readonly id: number }
-  | { readonly type: 'metrics'; readonly id: number }
-  /** A request of an operator that came through the manage port. */
-  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask | DebugTask }
-  | {
-      readonly type: 'forwardToken';
-      readonly id: number;
-      readonly to: number;
-      readonly request: SigningRequest;
-    }
-  | TokenDone
-  /** The client of the task has disconnected. */
-  | { readonly type: 'abortTask'; readonly id: number }
   /** The HTTP thread has opened the new state file, after a snapshot or a rewrite has replaced the old one. */
   | { readonly type: 'reopened' }
   /** Both ports are open. They refuse clients until the thread serves. */
@@ -99,25 +105,11 @@ export interface HttpPorts {
  */
 export type ToHttp =
   | Liveness
-  | PeerQueryMessage
+  | CallMessage
   | { readonly type: 'applied'; readonly batch: PackedBatch }
   | { readonly type: 'status'; readonly status: ReplicaStatus }
   /** Outcomes of proposals. `batch` has the changes that were applied before. */
   | ({ readonly type: 'outcomes'; readonly batch: PackedBatch | null } & PackedOutcomes)
-  /** `clockOffsetMs`: how far the cluster's time is ahead of `sharedMonotonicMs`. */
-  | {
-      readonly type: 'barrier';
-      readonly id: number;
-      readonly outcome: BarrierOutcome;
-      readonly clockOffsetMs?: number;
-    }
-  | { readonly type: 'previewed'; readonly id: number; readonly outcome: PreviewOutcome }
-  /** Another node asks for an identity token. */
-  | { readonly type: 'signToken'; readonly id: number; readonly request: SigningRequest }
-  | TokenDone
-  | { readonly type: 'metrics'; readonly id: number; readonly text: string }
-  /** An error means that the task failed because of a bug or a fault. */
-  | { readonly type: 'taskDone'; readonly id: number; readonly result: Result | Error }
   /** The node will stop soon: close each connection after its next response. */
   | { readonly type: 'drain' }
   | ({ readonly type: 'reload' } & ReloadedSettings)

@@ -1,6 +1,4 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
-import type { PeerQueryOutcome } from '@metad/metad-api/internal';
-import type { SigningRequest } from '@metad/metad-api/internal/vm';
 import type { LogIndex, Message } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import { CALL, CALL_OUTCOME, type Call, type CallOutcome } from './call.ts';
@@ -18,12 +16,11 @@ import {
   VIEW,
 } from './codec.ts';
 import { COMPARISON_FRAME, type ComparisonFrame } from './comparison-frame.ts';
+import { MEMBER_CALL_FRAMES, type MemberCallFrame } from './member-call-table.ts';
 import { MESSAGE } from './message-codec.ts';
-import { PEER_QUERY_OUTCOME } from './peer-query-call.ts';
 import { INDEX } from './record-codec.ts';
 import { SNAPSHOT_FRAME, type SnapshotFrame } from './snapshot-frame.ts';
 import { SPEED_REPORT, type SpeedReport } from './speed-report.ts';
-import { SIGNING_REQUEST, TOKEN_OUTCOME, type TokenOutcome } from './token-call.ts';
 
 // The frames of a link, and their encoding. A frame is a 32-bit length, followed by a msgpack array whose first element
 // is the number of the frame type. Before you change any encoding, see protocol.ts.
@@ -46,15 +43,10 @@ export type PeerFrame =
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
   /** Nobody waits for this membership change any more. The leader ends it, unless it has begun. */
   | { readonly type: 'cancel'; readonly id: number }
-  /** A node asks a voter to sign an identity token. These ids are independent of those of `call`. */
-  | { readonly type: 'tokenCall'; readonly id: number; readonly request: SigningRequest }
-  | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
+  | MemberCallFrame
   /** A voter asks an invited learner for its status. The response is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
-  /** A peer query: a node asks a member about its request log, gateways or manage address. Both texts are JSON. */
-  | { readonly type: 'peerQueryCall'; readonly id: number; readonly question: string }
-  | { readonly type: 'peerQueryAnswer'; readonly id: number; readonly outcome: PeerQueryOutcome }
   /** A frame of a snapshot transfer, in either direction. */
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
@@ -138,16 +130,14 @@ const FRAME = numbered<PeerFrame>('frame', {
   digests: [5, { marks: listOf(DIGEST_MARK) }],
   pong: [6, { sentAt: INTEGER, time: INTEGER, speed: trailing(SPEED_REPORT) }],
   disk: [7, { writableBytes: INTEGER }],
-  tokenCall: [8, { id: INTEGER, request: SIGNING_REQUEST }],
-  tokenAnswer: [9, { id: INTEGER, outcome: TOKEN_OUTCOME }],
   statusCall: [10, { id: INTEGER }],
   statusAnswer: [11, { id: INTEGER, text: TEXT }],
-  peerQueryCall: [12, { id: INTEGER, question: TEXT }],
-  peerQueryAnswer: [13, { id: INTEGER, outcome: PEER_QUERY_OUTCOME }],
   comparison: [14, { frame: COMPARISON_FRAME }],
   fragment: [15, { isBacklogged: FLAG, bytes: VIEW }],
   fragmentReceived: [16, {}],
   cancel: [17, { id: INTEGER }],
+  // The numbers 8, 9, 12 and 13.
+  ...MEMBER_CALL_FRAMES,
 });
 
 /** A frame starts with the length of its body, a big-endian 32-bit number. */

@@ -48,10 +48,6 @@ const BUSY = refuse(unavailable('too many identity tokens are waiting to be sign
 /**
  * Signs identity tokens with this node's key, or lets another voter do that. It runs in the HTTP thread, so a flood of
  * requests never delays a heartbeat.
- *
- * A node without a key sends a voter the client's address, the id of its address lease (new each time that a host gets
- * the address) and the JWT audience, but never the JWT claims. The node that signs reads the JWT claims from its own
- * state.
  */
 export class Signer implements TokenSigner {
   readonly #options: SignerOptions;

@@ -168,9 +168,13 @@ test('read barriers of one turn are shared; later ones are not', async () => {
   const asked = await next();
   const second = replica.readBarrier();
   const askedAgain = await next();
-  if (asked.type !== 'barrier' || askedAgain.type !== 'barrier') throw new Error('expected barriers');
-  answer({ type: 'barrier', id: asked.id, outcome: { type: 'ready' } });
-  answer({ type: 'barrier', id: askedAgain.id, outcome: { type: 'unavailable', message: 'no leader' } });
+  if (asked.type !== 'call' || askedAgain.type !== 'call') throw new Error('expected barriers');
+  answer({ type: 'answer', id: asked.id, result: { outcome: { type: 'ready' } } });
+  answer({
+    type: 'answer',
+    id: askedAgain.id,
+    result: { outcome: { type: 'unavailable', message: 'no leader' } },
+  });
   expect(await Promise.all(first)).toEqual([{ type: 'ready' }, { type: 'ready' }]);
   expect(await second).toMatchObject({ type: 'unavailable' });
 });
@@ -259,7 +263,7 @@ test('a subscriber reads the state of its batch, even when another replacement f
 
 test.for<ToHttp>([
   { type: 'outcomes', batch: null, applied: [1, 0], others: [] },
-  { type: 'barrier', id: 1, outcome: { type: 'ready' } },
+  { type: 'answer', id: 1, result: { outcome: { type: 'ready' } } },
 ])('a read after $type shows what has made no version, such as a report', (message) => {
   const level = () => replica.state.read((view) => view.featureLevel());
   expect(level()).toBe(1);

@@ -29,7 +29,7 @@ function open() {
   return { sent, outbox: new Outbox({ postMessage }) };
 }
 
-const BARRIER = { type: 'barrier', id: 1, outcome: { type: 'ready' } } as const;
+const BARRIER = { type: 'answer', id: 1, result: { outcome: { type: 'ready' } } } as const;
 
 /** Resolves after this turn of the event loop. */
 const turn = () => new Promise((resolve) => setImmediate(resolve));

@@ -209,9 +209,20 @@ test('the frames for invited learners keep their bytes', () => {
   `);
 });
 
+test.for<[PeerFrame, string]>([
+  [
+    { type: 'tokenCall', id: 2, request: { client: 'c', tenure: 't', audience: 'a', algorithm: 'ES256' } },
+    '93080294a163a174a161a54553323536',
+  ],
+  [{ type: 'tokenAnswer', id: 2, outcome: { type: 'ok', value: 't' } }, '93090292a67369676e6564a174'],
+])('the frames for an identity token keep their bytes, case %#', ([frame, hex]) => {
+  expect(bodyOf(frame).toString('hex')).toBe(hex);
+  expect(decodeFrame(Buffer.from(hex, 'hex'))).toEqual(frame);
+});
+
 test('the frames of a peer query keep their bytes', () => {
   const frames: PeerFrame[] = [
-    { type: 'peerQueryCall', id: 2, question: 'q' },
+    { type: 'peerQueryCall', id: 2, request: 'q' },
     { type: 'peerQueryAnswer', id: 2, outcome: { type: 'answered', text: 't' } },
     { type: 'peerQueryAnswer', id: 2, outcome: { type: 'silent', reason: 'it is not serving' } },
   ];

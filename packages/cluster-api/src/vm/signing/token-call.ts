@@ -1,10 +1,8 @@
 import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal/vm';
 import type { Checked } from '@metad/metad-api/internal';
 import type { SigningRequest } from '@metad/metad-api/internal/vm';
-import { mapped, oneOf, record, TEXT } from './codec.ts';
-
-// A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of the
-// address lease, and the audience, but never the JWT claims: the voter reads those from its own state.
+import { mapped, oneOf, record, TEXT } from '../../peers/wire/codec.ts';
+import type { MemberCall } from '../../peers/wire/member-call.ts';
 
 /** A JWT, or the voter's reason to refuse. After `unavailable`, another voter may be asked. */
 export type TokenOutcome = Checked<string>;
@@ -14,7 +12,7 @@ export function signingUnavailable(message: string): TokenOutcome {
   return { type: 'problem', problem: { reason: 'unavailable', message } };
 }
 
-export const SIGNING_REQUEST = record<SigningRequest>({
+const SIGNING_REQUEST = record<SigningRequest>({
   client: TEXT,
   tenure: TEXT,
   audience: TEXT,
@@ -23,7 +21,7 @@ export const SIGNING_REQUEST = record<SigningRequest>({
 
 const KINDS = ['signed', 'forbidden', 'unavailable'] as const;
 
-export const TOKEN_OUTCOME = mapped(
+const TOKEN_OUTCOME = mapped(
   record<{ kind: (typeof KINDS)[number]; text: string }>({
     kind: oneOf(KINDS, 'outcome of a request for a token'),
     text: TEXT,
@@ -38,3 +36,17 @@ export const TOKEN_OUTCOME = mapped(
       ? { type: 'ok', value: text }
       : { type: 'problem', problem: { reason: kind, message: text } },
 );
+
+/**
+ * A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of the
+ * address lease, and the audience, but never the JWT claims: the voter reads those from its own state.
+ */
+export const TOKEN_CALL: MemberCall<SigningRequest, TokenOutcome> = {
+  request: SIGNING_REQUEST,
+  outcome: TOKEN_OUTCOME,
+  // The voter may have to wait for an election.
+  timeoutMs: 2500,
+  unanswered: signingUnavailable,
+  // Guests decide how many tokens they request.
+  isLimited: true,
+};
