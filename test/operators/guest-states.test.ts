@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readGuestFaults } from '../../integrations/operator-shared/src/guest-lockouts.ts';
-import { guestsText } from '../../packages/cluster-api/src/api/worker/guest-metrics.ts';
+import { guestsText } from '../../packages/cluster-api/src/vm/guest-metrics.ts';
 import type { GuestCounts, RefusalCause } from '../../packages/metad-api/src/client/vm/delivery-guests.ts';
 import type {
   FleetStates,

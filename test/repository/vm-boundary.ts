@@ -57,19 +57,17 @@ const METAD_API = [
 const CLIENT = 'packages/metad-api/src/client/';
 
 const CLUSTER_API = [
-  'cluster-api/src/api/ports/gateway-hand-over.ts',
-  'cluster-api/src/api/ports/gateway-sessions.ts',
   'cluster-api/src/api/ports/metrics.ts',
   'cluster-api/src/api/ports/request-scope.ts',
   'cluster-api/src/api/routes/expiries.ts',
   'cluster-api/src/api/routes/node-status.ts',
   'cluster-api/src/api/worker/http-worker.ts',
-  'cluster-api/src/api/worker/request-log.ts',
   'cluster-api/src/node/membership/data-directory.ts',
   'cluster-api/src/peers/wire/call.ts',
+  'cluster-api/src/api/ports/listener.ts',
+  'cluster-api/src/tls/server.ts',
   'cluster-api/src/peers/wire/member-call-table.ts',
   'cluster-api/src/daemon/node-parts.ts',
-  'cluster-api/src/tls/gateway-handshakes.ts',
 ];
 
 export const VM_BOUNDARY: Rule = {

@@ -5,18 +5,18 @@ import { badRequest, type Problem } from '@metad/metad-api/internal';
 import { clientNameIn } from '../certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
 import {
-  AdmittedConnections,
-  handshakeOf,
-  type TlsHandshake,
-  type TlsPolicy,
-} from './admitted-connections.ts';
-import {
   GatewayHandshakes,
   type GatewayReceiver,
   isFromGateway,
   queueHandshake,
   remoteEndpointOf,
-} from './gateway-handshakes.ts';
+} from '../vm/gateways/handshakes.ts';
+import {
+  AdmittedConnections,
+  handshakeOf,
+  type TlsHandshake,
+  type TlsPolicy,
+} from './admitted-connections.ts';
 import { PresentedCertificates } from './presented-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */

@@ -2,9 +2,9 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import type { Socket } from 'node:net';
 import { continueOnRead, scheduler } from '@metad/metad-api/internal';
 import type { NodeLimits } from '../../config/node-config.ts';
-import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import { SecureConnections, type ServerTls, TLS_REQUIRED } from '../../tls/server.ts';
 import type { ListenAddress } from '../../user-input/address.ts';
+import type { GatewayReceiver } from '../../vm/gateways/handshakes.ts';
 import type { Connections } from './connections.ts';
 import { maybeRefuseHostless, type OnMalformed, refuseMalformed, tellProblem } from './refusals.ts';
 import { runInScope } from './request-scope.ts';

@@ -1,11 +1,11 @@
 import type { MetadApps } from '@metad/metad-api';
 import { isSourcePath, scheduler } from '@metad/metad-api/internal';
 import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal/vm';
-import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
-import type { Connections } from './connections.ts';
-import { refuseSession, serveSession } from './gateway-sessions.ts';
-import { runStreamInScope } from './request-scope.ts';
-import type { ServerPort } from './server-port.ts';
+import type { Connections } from '../../api/ports/connections.ts';
+import { runStreamInScope } from '../../api/ports/request-scope.ts';
+import type { ServerPort } from '../../api/ports/server-port.ts';
+import type { GatewayReceiver } from './handshakes.ts';
+import { refuseSession, serveSession } from './sessions.ts';
 
 export interface HandOver {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;

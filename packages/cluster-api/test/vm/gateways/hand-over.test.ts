@@ -2,7 +2,7 @@ import { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Connections } from '../../../src/api/ports/connections.ts';
-import { handOverGateways } from '../../../src/api/ports/gateway-hand-over.ts';
+import { handOverGateways } from '../../../src/vm/gateways/hand-over.ts';
 
 /** The metadata port has room for 300 connections and 100 refused ones. One unknown address gets 38 of the 300. */
 function openPorts() {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import http2 from 'node:http2';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { serveSession } from '../../../src/api/ports/gateway-sessions.ts';
+import { serveSession } from '../../../src/vm/gateways/sessions.ts';
 
 async function openSession() {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { MemberDirectory } from '../../../src/api/worker/member-directory.ts';
+import { MemberDirectory } from '../../../src/vm/gateways/member-directory.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

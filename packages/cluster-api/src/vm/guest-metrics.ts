@@ -1,5 +1,5 @@
 import type { GuestCounts } from '@metad/metad-api/client';
-import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
+import { MetricRegistry, metricsText } from '../node/metrics/metric-registry.ts';
 
 /**
  * Maximum number of networks with their own series. The rest share the label `OTHERS`, which is not a valid network

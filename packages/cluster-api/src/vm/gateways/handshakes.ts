@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
 import { scheduler } from '@metad/metad-api/internal';
 import { fingerprintOf, GATEWAY_PROTOCOL } from '@metad/metad-api/internal/vm';
-import type { Certificate } from '../config/tls.ts';
+import type { Certificate } from '../../config/tls.ts';
 
 /**
  * A gateway that offers only this ALPN protocol is too old. It still gets a handshake, so that it can be told why it is

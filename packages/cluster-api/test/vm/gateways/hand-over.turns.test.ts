@@ -5,8 +5,8 @@ import { scheduler } from '@metad/metad-api/internal';
 import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal/vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Connections } from '../../../src/api/ports/connections.ts';
-import { serveInTurn } from '../../../src/api/ports/gateway-hand-over.ts';
 import { listen } from '../../../src/api/ports/listener.ts';
+import { serveInTurn } from '../../../src/vm/gateways/hand-over.ts';
 
 /** Each request takes `ms` on the scheduler's clock. */
 async function slowHandler(ms: number) {

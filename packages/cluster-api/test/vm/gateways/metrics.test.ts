@@ -1,6 +1,6 @@
 import type { GatewayStatus } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
-import { gatewaysText } from '../../../src/api/worker/gateway-metrics.ts';
+import { gatewaysText } from '../../../src/vm/gateways/metrics.ts';
 
 const UNGUARDED = { state: 'up', problems: [{ kind: 'unguarded', message: '' }] };
 
