@@ -57,17 +57,15 @@ const METAD_API = [
 const CLIENT = 'packages/metad-api/src/client/';
 
 const CLUSTER_API = [
-  'cluster-api/src/api/ports/metrics.ts',
-  'cluster-api/src/api/ports/request-scope.ts',
-  'cluster-api/src/api/routes/expiries.ts',
-  'cluster-api/src/api/routes/node-status.ts',
+  // Builds the HTTP thread, which serves gateways, signs tokens and answers peer queries.
   'cluster-api/src/api/worker/http-worker.ts',
+  // Builds the consensus thread, which checks the guests' requests from learners and reports expiring gateway keys.
+  'cluster-api/src/daemon/node-parts.ts',
+  // Gives the features' calls between members their frame numbers, which are part of the peer protocol.
+  'cluster-api/src/peers/wire/member-call-table.ts',
+  'cluster-api/src/api/routes/node-status.ts',
   'cluster-api/src/node/membership/data-directory.ts',
   'cluster-api/src/peers/wire/call.ts',
-  'cluster-api/src/api/ports/listener.ts',
-  'cluster-api/src/tls/server.ts',
-  'cluster-api/src/peers/wire/member-call-table.ts',
-  'cluster-api/src/daemon/node-parts.ts',
 ];
 
 export const VM_BOUNDARY: Rule = {

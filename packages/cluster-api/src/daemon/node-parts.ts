@@ -29,7 +29,7 @@ import { DataChecks } from '../node/integrity/data-checks.ts';
 import type { TransferPolicy } from '../node/leadership/transfer-policy.ts';
 import type { VoterConditions } from '../node/leadership/voter-conditions.ts';
 import { CatchUpMark } from '../node/membership/catch-up-mark.ts';
-import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
+import { lostCommitMessage } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { OwnPlace } from '../node/membership/own-place.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
@@ -45,6 +45,7 @@ import type { MemberCallHandlers } from '../peers/wire/member-call-table.ts';
 import { PACKAGE_VERSION } from '../process/program.ts';
 import { SYSTEM_RUNTIME } from '../process/runtime.ts';
 import { TaskGroup } from '../process/task-group.ts';
+import { gatewayKeyLifetimes } from '../vm/gateways/key-lifetimes.ts';
 import { GuestRights } from '../vm/guest-rights.ts';
 import { createLeadershipParts } from './leadership-parts.ts';
 import { PeerGate } from './peer-gate.ts';
@@ -149,7 +150,7 @@ export class NodeParts {
       key: this.#nodeKey,
       memberCalls: options.memberCalls,
     });
-    this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
+    this.quarantine = new Quarantine(this, options);
     this.state = StateDatabase.open(store.stateFile);
     this.#voterLists = new VoterLists(this.state, () => store.state.version);
     this.#replicatedState = {
@@ -346,17 +347,10 @@ export class NodeParts {
       // The HTTP thread keeps the damaged file: a request that it has admitted must not find an empty state.
       onSetAside: () => this.#reopenState(),
       disk: this.reserve,
-      onHopeless: (reason) => this.#quarantineWrongState(reason),
+      onHopeless: (reason) => this.quarantine.enterForWrongState(reason),
       metrics: this.metrics,
       logger,
     });
-  }
-
-  #quarantineWrongState(reason: string): void {
-    // The state of this node is wrong, so its backups would be too.
-    this.backups.stop("this node is in quarantine, and its data can't be trusted");
-    const isInvited = this.#options.config.start.type === 'invited';
-    this.quarantine.enterSoon(quarantineMessage(this.node.id, reason, { isInvited }));
   }
 
   #createSnapshots(): Snapshots {
@@ -388,7 +382,7 @@ export class NodeParts {
       }),
       send: (marks) => this.peerDisks.wrapTransport(this.transport).sendDigests(marks),
       onMismatch: (peer) => this.metrics.digestMismatches.inc({ peer: String(peer) }),
-      onDiverged: (reason) => this.#quarantineWrongState(reason),
+      onDiverged: (reason) => this.quarantine.enterForWrongState(reason),
       logger: this.#options.logger,
     });
     this.node.onApplied((batch) => check.applied(batch));
@@ -494,6 +488,7 @@ export class NodeParts {
       transferPolicy: this.transferPolicy,
       strays: this.#gate.otherClusterNodes,
       learners: this.learners,
+      otherCredentials: gatewayKeyLifetimes,
       replicated: this.#replicatedState,
       voterLists: this.#voterLists,
       updateVoterList: () => this.learners.keeper.update(),

@@ -1,15 +1,18 @@
 import type { Logger } from 'pino';
+import type { Backups } from '../api/routes/backups.ts';
+import type { NodeConfig } from '../config/node-config.ts';
 import type { CallRouter } from '../node/calls/call-router.ts';
 import type { Node } from '../node/consensus/node.ts';
 import type { DataChecks } from '../node/integrity/data-checks.ts';
-import { writeQuarantine } from '../node/membership/data-directory.ts';
+import { quarantineMessage, writeQuarantine } from '../node/membership/data-directory.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { TcpTransport } from '../peers/tcp-transport.ts';
 import type { TaskGroup } from '../process/task-group.ts';
 
 interface StoppedParts {
   readonly tasks: { readonly untilNodeStops: TaskGroup };
-  readonly node: Pick<Node, 'state' | 'quarantine'>;
+  readonly node: Pick<Node, 'id' | 'state' | 'quarantine'>;
+  readonly backups: Pick<Backups, 'stop'>;
   readonly dataChecks: Pick<DataChecks, 'stop'>;
   readonly router: Pick<CallRouter, 'close'>;
   readonly snapshots: Pick<Snapshots, 'stop'>;
@@ -17,7 +20,7 @@ interface StoppedParts {
 }
 
 interface QuarantineOptions {
-  readonly dataDir: string;
+  readonly config: Pick<NodeConfig, 'dataDir' | 'start'>;
   readonly logger: Logger;
   /** Called if the quarantine can't be recorded on disk. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
@@ -48,9 +51,17 @@ export class Quarantine {
     });
   }
 
+  enterForWrongState(reason: string): void {
+    const { backups, node } = this.#parts;
+    // The state of this node is wrong, so its backups would be too.
+    backups.stop("this node is in quarantine, and its data can't be trusted");
+    const isInvited = this.#options.config.start.type === 'invited';
+    this.enterSoon(quarantineMessage(node.id, reason, { isInvited }));
+  }
+
   #enter(message: string): void {
     const { tasks, node, dataChecks, router, snapshots, transport } = this.#parts;
-    const { dataDir, logger, onFault } = this.#options;
+    const { config, logger, onFault } = this.#options;
     tasks.untilNodeStops.stop();
     node.quarantine(message);
     router.close();
@@ -59,7 +70,7 @@ export class Quarantine {
     void transport.stop(`this node is ${message}`);
     logger.fatal(`this node is ${message}`);
     try {
-      writeQuarantine(dataDir, message);
+      writeQuarantine(config.dataDir, message);
     } catch (error) {
       onFault(error);
     }

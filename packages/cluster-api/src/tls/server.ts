@@ -5,18 +5,17 @@ import { badRequest, type Problem } from '@metad/metad-api/internal';
 import { clientNameIn } from '../certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
 import {
-  GatewayHandshakes,
-  type GatewayReceiver,
-  isFromGateway,
-  queueHandshake,
-  remoteEndpointOf,
-} from '../vm/gateways/handshakes.ts';
-import {
   AdmittedConnections,
   handshakeOf,
   type TlsHandshake,
   type TlsPolicy,
 } from './admitted-connections.ts';
+import {
+  type CreateSecondTlsServer,
+  queueHandshake,
+  remoteEndpointOf,
+  type SecondTlsServer,
+} from './handshakes.ts';
 import { PresentedCertificates } from './presented-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
@@ -55,7 +54,7 @@ export class SecureConnections {
   readonly #server: TlsServer;
   readonly #admitted = new AdmittedConnections(() => this.#tls);
   readonly #keyNames = new WeakMap<TLSSocket, readonly string[]>();
-  readonly #gateways: GatewayHandshakes | null;
+  readonly #second: SecondTlsServer | null;
   #tls: ServerTls;
   #certificates: PresentedCertificates;
 
@@ -64,15 +63,14 @@ export class SecureConnections {
     options: {
       readonly tls: ServerTls;
       readonly connections: ConnectionLimit;
-      readonly gateways?: GatewayReceiver | undefined;
+      readonly secondTlsServer?: CreateSecondTlsServer | undefined;
       /** Time limit for the first byte of a connection, and again for its handshake. */
       readonly handshakeTimeoutMs: number;
     },
   ) {
-    const { connections, gateways, handshakeTimeoutMs } = options;
+    const { connections, secondTlsServer, handshakeTimeoutMs } = options;
     const { certificate } = options.tls;
-    this.#gateways =
-      gateways && certificate ? new GatewayHandshakes(certificate, gateways, handshakeTimeoutMs) : null;
+    this.#second = secondTlsServer && certificate ? secondTlsServer(certificate, handshakeTimeoutMs) : null;
     this.#tls = options.tls;
     this.#certificates = new PresentedCertificates(options.tls.ca);
     this.#server = createTlsServer(options.tls, handshakeTimeoutMs, (socket, name) =>
@@ -115,11 +113,11 @@ export class SecureConnections {
     };
     http.on('connection', (socket: Socket) => {
       connections.add(socket);
-      const isEnough = this.#gateways === null ? () => true : isPlainOrWholeRecord;
+      const isEnough = this.#second === null ? () => true : isPlainOrWholeRecord;
       whenStartArrives(socket, { timeoutMs: handshakeTimeoutMs, isEnough }, (start) => {
         if (start[0] === TLS_HANDSHAKE)
-          return this.#gateways && isFromGateway(start)
-            ? this.#gateways.start(socket)
+          return this.#second?.accepts(start)
+            ? this.#second.start(socket)
             : queueHandshake(socket, handshakeTimeoutMs, startTls);
         if (!this.#admitted.add(socket, null)) connections.refuse(socket, TLS_REQUIRED);
         serve.call(http, socket);
@@ -137,7 +135,7 @@ export class SecureConnections {
     // A new context has new ticket keys, so no earlier session can be resumed.
     this.#server.setSecureContext(contextOptions(tls));
     Object.assign(this.#server, { requestCert: tls.ca !== null });
-    if (certificate !== null) this.#gateways?.setCertificate(certificate);
+    if (certificate !== null) this.#second?.setCertificate(certificate);
     this.#admitted.review();
   }
 

@@ -1,4 +1,5 @@
 import type { GuestCounts } from '@metad/metad-api/client';
+import type { ReadsWithoutToken } from '@metad/metad-api/internal/vm';
 import { MetricRegistry, metricsText } from '../node/metrics/metric-registry.ts';
 
 /**
@@ -87,5 +88,13 @@ export function guestsText(networks: GuestCounts['networks']): Promise<string> {
       failed.inc({ network, unit }, tally.failed);
     }
   }
+  return metricsText(sample);
+}
+
+export function readsWithoutTokenText(counts: ReadsWithoutToken): Promise<string> {
+  const sample = new MetricRegistry();
+  const help = 'Reads without a valid session token, by mode.';
+  const reads = sample.counter('metad_reads_without_token_total', help, ['mode']);
+  for (const [mode, count] of Object.entries(counts)) reads.inc({ mode }, count);
   return metricsText(sample);
 }

@@ -2,7 +2,7 @@ import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { scheduler } from '@metad/metad-api/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { queueHandshake } from '../../src/vm/gateways/handshakes.ts';
+import { queueHandshake } from '../../src/tls/handshakes.ts';
 
 function flood(count: number, maxWaitMs: number) {
   const begun: Socket[] = [];

@@ -2,9 +2,9 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import type { Socket } from 'node:net';
 import { continueOnRead, scheduler } from '@metad/metad-api/internal';
 import type { NodeLimits } from '../../config/node-config.ts';
+import type { CreateSecondTlsServer } from '../../tls/handshakes.ts';
 import { SecureConnections, type ServerTls, TLS_REQUIRED } from '../../tls/server.ts';
 import type { ListenAddress } from '../../user-input/address.ts';
-import type { GatewayReceiver } from '../../vm/gateways/handshakes.ts';
 import type { Connections } from './connections.ts';
 import { maybeRefuseHostless, type OnMalformed, refuseMalformed, tellProblem } from './refusals.ts';
 import { runInScope } from './request-scope.ts';
@@ -44,8 +44,8 @@ export interface PortOptions {
   readonly upgrades?: Upgrades;
   /** Absent: no TLS. */
   readonly tls?: ServerTls;
-  /** Receives gateway connections if the port has a certificate. If this option is absent, gateway handshakes fail. */
-  readonly gateways?: GatewayReceiver;
+  /** Used only if the port has a certificate. */
+  readonly secondTlsServer?: CreateSecondTlsServer;
   /** `headerTimeoutMs` is at most `requestTimeoutMs`. */
   readonly limits: Pick<NodeLimits, 'headerTimeoutMs' | 'requestTimeoutMs'>;
 }
@@ -105,12 +105,12 @@ function createPortServer(
 /** Lets the server accept TLS connections, if the port has TLS. */
 function secureConnections(
   server: Server,
-  { tls, connections, limits, network, gateways }: PortOptions,
+  { tls, connections, limits, network, secondTlsServer }: PortOptions,
 ): SecureConnections | null {
   if (tls === undefined || tls.mode === 'off') return null;
   return new SecureConnections(server, {
     tls,
-    gateways,
+    secondTlsServer,
     connections: {
       add: (socket) => connections.add(socket, network),
       replace: (socket, secure) => connections.replace(socket, secure),

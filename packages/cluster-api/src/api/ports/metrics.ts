@@ -8,7 +8,6 @@ import {
   type TransfersInUse,
   UNREGISTERED_ROUTE,
 } from '@metad/metad-api/internal';
-import type { ReadsWithoutToken } from '@metad/metad-api/internal/vm';
 import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
@@ -117,7 +116,6 @@ export class HttpMetrics extends RequestMetrics {
   text(
     { waits, queue, transfers }: BudgetsInUse,
     connections: Readonly<Record<'metadata' | 'manage', PortUse>>,
-    readsWithoutToken: ReadsWithoutToken,
   ): Promise<string> {
     this.#lag.set(this.#delay.percentile(99) / 1e9);
     this.#delay.reset();
@@ -132,9 +130,6 @@ export class HttpMetrics extends RequestMetrics {
       [{ port: 'metadata' }, connections.metadata],
       [{ port: 'manage' }, connections.manage],
     ]);
-    const help = 'Reads without a valid session token, by mode.';
-    const reads = sample.counter('metad_reads_without_token_total', help, ['mode']);
-    for (const [mode, count] of Object.entries(readsWithoutToken)) reads.inc({ mode }, count);
     return metricsText(this, sample);
   }
 }

@@ -2,7 +2,6 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { StoreError } from '@metad/kv-store';
-import type { GatewayStream } from '@metad/metad-api/internal/vm';
 import { AssertionError } from '@metad/raft-core';
 
 // Finds the request that caused an uncaught exception, so that a bug in one request closes one connection and does not
@@ -31,7 +30,10 @@ export function runInScope(
   socket[SCOPE].runInAsyncScope(run, undefined, listener, request, response);
 }
 
-export function runStreamInScope(listener: (request: GatewayStream) => void, request: GatewayStream): void {
+export function runStreamInScope<Request extends { readonly stream: { destroy(): void } }>(
+  listener: (request: Request) => void,
+  request: Request,
+): void {
   connections.run(request.stream, run, listener, request, undefined);
 }
 

@@ -2,7 +2,6 @@ import type { X509Certificate } from 'node:crypto';
 import type { SettingsReader } from '@metad/kv-store/internal';
 import type { Expiry } from '@metad/metad-api/client';
 import { credentialsIn, settingOfCertificate } from '@metad/metad-api/internal';
-import { gatewayKeysIn } from '@metad/metad-api/internal/vm';
 import type { Membership } from '@metad/raft-core';
 import { isSignedBy } from '../../certificates/chain.ts';
 import { findCertificatesInUse } from '../../certificates/in-use.ts';
@@ -35,7 +34,7 @@ const MAX_NAME_CHARACTERS = 200;
 const KINDS = EXPIRY.shape.kind.options;
 
 /** Something that expires. Times are in ms since 1970. */
-interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
+export interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
   readonly from: number;
   readonly until: number;
   /**
@@ -59,14 +58,25 @@ export interface ExpirySources {
   readonly tls: TlsConfig;
   /** The replicated settings. Null on an invited learner, which reports only its own certificates. */
   readonly stored: SettingsReader | null;
+  /** Returns credentials that features keep in the settings. Those with the same name have one holder. */
+  readonly otherCredentials: (stored: SettingsReader) => readonly Lifetime[];
   readonly membership: Membership;
   /** The cluster's time. */
   readonly now: number;
 }
 
 /** Returns the items that expire, the earliest first. */
-export function readExpiries({ tls, stored, membership, now }: ExpirySources): TrackedExpiry[] {
-  const replicated = stored === null ? [] : [...invitations(stored, membership, now), ...credentials(stored)];
+export function readExpiries({
+  tls,
+  stored,
+  otherCredentials,
+  membership,
+  now,
+}: ExpirySources): TrackedExpiry[] {
+  const replicated =
+    stored === null
+      ? []
+      : [...invitations(stored, membership, now), ...credentials(stored, otherCredentials(stored))];
   return [...certificates(tls), ...replicated]
     .filter((one) => one.isNeeded || now < one.until + reminderMs(one))
     .map((one) => ({ ...one, isDue: !one.endsWithAuthority && now >= one.until - noticeMs(one) }))
@@ -112,9 +122,7 @@ export function sampleDueExpiries(sample: MetricRegistry, expiries: readonly Tra
 const certificateCache = new WeakMap<TlsConfig, readonly Lifetime[]>();
 
 function certificates(tls: TlsConfig): readonly Lifetime[] {
-  const lifetimes = certificateCache.get(tls) ?? readCertificateLifetimes(tls);
-  certificateCache.set(tls, lifetimes);
-  return lifetimes;
+  return certificateCache.getOrInsertComputed(tls, readCertificateLifetimes);
 }
 
 function readCertificateLifetimes({ ports, ca }: TlsConfig): Lifetime[] {
@@ -174,10 +182,10 @@ function invitations(stored: SettingsReader, { nodes }: Membership, now: number)
 }
 
 /**
- * Returns the credentials that expire. If a credential has several tokens, or a gateway has several keys, the latest
- * expiry is used. A credential that is valid for a day or less is meant to expire, and is not listed.
+ * Returns the credentials that expire. If a holder has several tokens or keys, the latest expiry is used. A credential
+ * that is valid for a day or less is meant to expire, and is not listed.
  */
-function credentials(stored: SettingsReader): Lifetime[] {
+function credentials(stored: SettingsReader, others: readonly Lifetime[]): Lifetime[] {
   const last = new Map<string, Lifetime>();
   for (const { setting, credential } of credentialsIn(stored)) {
     const { name, createdAt: from = 0 } = credential;
@@ -186,12 +194,7 @@ function credentials(stored: SettingsReader): Lifetime[] {
     if (until > (last.get(holder)?.until ?? 0))
       last.set(holder, { kind: 'credential', name, from, until, isNeeded: false });
   }
-  for (const key of gatewayKeysIn(stored)) {
-    // A gateway's key is listed as a credential named `gateway NAME`. The name can't collide, because no credential
-    // has a space in its name.
-    const [name, until] = [`gateway ${key.name}`, key.expiresAt ?? Infinity];
-    if (until > (last.get(name)?.until ?? 0))
-      last.set(name, { kind: 'credential', name, from: key.createdAt, until, isNeeded: true });
-  }
+  for (const other of others)
+    if (other.until > (last.get(other.name)?.until ?? 0)) last.set(other.name, other);
   return [...last.values()].filter(({ from, until }) => until < Infinity && until - from > DAY_MS);
 }

@@ -24,12 +24,12 @@ import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { PACKAGE_VERSION } from '../../process/program.ts';
 import { configOnDisk, droppedLogLines, overloadedKinds, stuckThreads } from '../../process/vitals.ts';
-import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
+import { dueExpiries, type ExpirySources, readExpiries, type TrackedExpiry } from './expiries.ts';
 import { readBackupRecords } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-export interface StatusParts {
+export interface StatusParts extends Pick<ExpirySources, 'otherCredentials'> {
   readonly node: Node;
   readonly store: Store;
   readonly state: StateDatabase;
@@ -209,12 +209,17 @@ function healthOf(membership: Membership, parts: StatusParts) {
 }
 
 export function expiriesOf(
-  { node, state, currentConfig }: Pick<StatusParts, 'node' | 'state' | 'currentConfig'>,
+  {
+    node,
+    state,
+    currentConfig,
+    otherCredentials,
+  }: Pick<StatusParts, 'node' | 'state' | 'currentConfig' | 'otherCredentials'>,
   now: number,
 ): TrackedExpiry[] {
   const { tls, start } = currentConfig();
   const { membership } = node.status().membership;
   return state.read((view) =>
-    readExpiries({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
+    readExpiries({ tls, stored: start.type === 'invited' ? null : view, otherCredentials, membership, now }),
   );
 }

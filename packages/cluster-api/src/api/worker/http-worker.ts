@@ -17,9 +17,10 @@ import { reasonOf } from '../../process/reason.ts';
 import { clientNameOf, type ServerTls } from '../../tls/server.ts';
 import { accessLog } from '../../vm/access-log.ts';
 import { type HandOver, handOverGateways } from '../../vm/gateways/hand-over.ts';
+import { GatewayHandshakes } from '../../vm/gateways/handshakes.ts';
 import { ADDRESS_QUERY, MemberDirectory } from '../../vm/gateways/member-directory.ts';
 import { GATEWAY_POLL_MS, gatewaysText } from '../../vm/gateways/metrics.ts';
-import { GuestMetrics } from '../../vm/guest-metrics.ts';
+import { GuestMetrics, readsWithoutTokenText } from '../../vm/guest-metrics.ts';
 import { Signer } from '../../vm/signing/signer.ts';
 import { ClientMistakes } from '../ports/client-mistakes.ts';
 import { Connections } from '../ports/connections.ts';
@@ -183,16 +184,17 @@ async function openAll(
     });
   }
   const mistakes = new ClientMistakes(logger);
+  const gateways = handOverGateways({
+    connections: ports.connections,
+    metadataPort: metadata,
+    admit: (socket, fingerprint) => service()?.admitGateway(socket, fingerprint) ?? null,
+    serveStream: (request) => service()?.serveStream(request),
+    onTooOld: (address, reason) => mistakes.noteRefusedGateway(address, reason),
+  });
   const manage = await open('manage', {
     setting: 'listen_manage',
     address: config.listenManage,
-    gateways: handOverGateways({
-      connections: ports.connections,
-      metadataPort: metadata,
-      admit: (socket, fingerprint) => service()?.admitGateway(socket, fingerprint) ?? null,
-      serveStream: (request) => service()?.serveStream(request),
-      onTooOld: (address, reason) => mistakes.noteRefusedGateway(address, reason),
-    }),
+    secondTlsServer: (certificate, timeoutMs) => new GatewayHandshakes(certificate, gateways, timeoutMs),
     handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
   });
   // Binding has confirmed that the addresses are free. The metadata ports now refuse connections until the node is
@@ -393,10 +395,11 @@ function createApps(
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
     describeNode: (gateways) => directory.describe(gateways),
     metrics: async () => {
-      const httpMetrics = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
+      const httpMetrics = await metrics.text(apps.budgets(), ports.connections);
       const parts = [
         await replica.calls.call('metrics', null),
         httpMetrics,
+        await readsWithoutTokenText(apps.readsWithoutToken()),
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),
         await signer.metricsText(),

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
-import { scheduler } from '@metad/metad-api/internal';
 import { fingerprintOf, GATEWAY_PROTOCOL } from '@metad/metad-api/internal/vm';
 import type { Certificate } from '../../config/tls.ts';
+import { queueHandshake, remoteEndpointOf, type SecondTlsServer } from '../../tls/handshakes.ts';
 
 /**
  * A gateway that offers only this ALPN protocol is too old. It still gets a handshake, so that it can be told why it is
@@ -28,19 +28,11 @@ export interface GatewayReceiver {
 }
 
 /**
- * Whether the first TLS record of a connection offers the protocol of gateways. A match outside the ALPN extension
- * grants nothing: that handshake then fails.
- */
-export function isFromGateway(clientHello: Buffer): boolean {
-  return OFFERS.some((offer) => clientHello.includes(offer));
-}
-
-/**
  * The TLS server for gateways. It is separate from the port's own TLS server, because it always asks for a certificate,
  * which would make browsers prompt their users. It verifies no chain: the handshake proves that the client has the
  * private key, and the replicated state determines what that key may do.
  */
-export class GatewayHandshakes {
+export class GatewayHandshakes implements SecondTlsServer {
   readonly #server: TlsServer;
   readonly #receiver: GatewayReceiver;
   readonly #timeoutMs: number;
@@ -62,6 +54,11 @@ export class GatewayHandshakes {
     });
     this.#server.on('secureConnection', (secure) => this.#finish(secure));
     this.#server.on('tlsClientError', (_error, failed) => failed.destroy());
+  }
+
+  /** Looks for the protocol of gateways. A match outside the ALPN extension grants nothing: that handshake then fails. */
+  accepts(clientHello: Buffer): boolean {
+    return OFFERS.some((offer) => clientHello.includes(offer));
   }
 
   start(socket: Socket): void {
@@ -103,21 +100,4 @@ export class GatewayHandshakes {
 function contextOptions({ cert, key }: Certificate): SecureContextOptions {
   // An empty CA list avoids loading the system's CA certificates.
   return { minVersion: 'TLSv1.3', cert, key, ca: [] };
-}
-
-/**
- * Calls `begin` when the scheduler has time for the handshake of a paused connection, which takes about a millisecond.
- * The port's connection limit bounds the number of waiting handshakes.
- */
-export function queueHandshake(socket: Socket, maxWaitMs: number, begin: (socket: Socket) => void): void {
-  const deadline = performance.now() + maxWaitMs;
-  socket.on('error', () => socket.destroy());
-  scheduler.add('handshakes', () => {
-    if (socket.destroyed || performance.now() > deadline) socket.destroy();
-    else begin(socket);
-  });
-}
-
-export function remoteEndpointOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
 }

@@ -1,6 +1,7 @@
 import type { RequestReport } from '@metad/metad-api';
 import { expect, test } from 'vitest';
 import { HttpMetrics, RequestMetrics } from '../../../src/api/ports/metrics.ts';
+import { readsWithoutTokenText } from '../../../src/vm/guest-metrics.ts';
 
 function report(more: Partial<RequestReport> = {}): RequestReport {
   const own = { app: 'manage', method: 'PUT', route: '/v1/data', status: 200, seconds: 0.002 } as const;
@@ -52,7 +53,9 @@ test('Prometheus can read each line of the metrics of the HTTP thread', async ()
   const few = { used: 3, limit: 9 };
   const port = { budget: few, pipelined: { size: 1 } };
   const budgets = { waits: few, queue: few, transfers: { received: few, sent: few } };
-  const text = await metrics.text(budgets, { metadata: port, manage: port }, { reported: 7, required: 0 });
+  const text =
+    (await metrics.text(budgets, { metadata: port, manage: port })) +
+    (await readsWithoutTokenText({ reported: 7, required: 0 }));
   expect(text).toMatch(/^metad_waiters 3$/m);
   expect(text).toMatch(/^metad_waiters_limit 9$/m);
   expect(text).toMatch(/^metad_http_request_body_limit_bytes 9$/m);

@@ -8,6 +8,7 @@ import { dueExpiries, readExpiries } from '../../../src/api/routes/expiries.ts';
 import type { PortTls, TlsConfig } from '../../../src/config/tls.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../../../src/invitations/key-pair.ts';
 import { type StoredInvitation, settingOfInvitation } from '../../../src/invited-learners/invitations.ts';
+import { gatewayKeyLifetimes } from '../../../src/vm/gateways/key-lifetimes.ts';
 
 const DAY_MS = 86_400_000;
 const START = Date.now();
@@ -30,9 +31,10 @@ function dueOn(day: number, { tls = NO_TLS, settings = [], joined = [] }: Things
   const nodes = new Map(joined.map((invitation, at) => [nodeId(at + 1), { addr: '', invitation }]));
   const membership: Membership = { configs: [], nodes };
   const now = START + day * DAY_MS;
-  return dueExpiries(readExpiries({ tls, stored, membership, now }), now).map(
-    ({ kind, name }) => `${kind} ${name}`,
-  );
+  return dueExpiries(
+    readExpiries({ tls, stored, otherCredentials: gatewayKeyLifetimes, membership, now }),
+    now,
+  ).map(({ kind, name }) => `${kind} ${name}`);
 }
 
 function timeOf(day: number | null): number | null {

@@ -152,6 +152,7 @@ describe('metrics', () => {
     const shown = parse(
       statusAnswer(
         statusOf({
+          otherCredentials: () => [],
           node: {
             status: () => now,
             state: own,
