@@ -1,5 +1,6 @@
 // The building blocks of encoded commands. command-layouts.ts lists the fields of each command.
 
+import { type Layout as AnyLayout, type Codec, Combinators } from './codec.ts';
 import type { Plain } from './message-pack.ts';
 import { isCanonicalPath } from './path.ts';
 
@@ -8,37 +9,22 @@ export class CommandFormatError extends Error {
   override readonly name = 'CommandFormatError';
 }
 
-/** How a value is stored in a command. */
-export interface Field<T> {
-  write(value: T): Plain;
-  /** Checks a decoded MessagePack value. Throws a CommandFormatError if it is invalid. */
-  read(item: unknown): T;
-  /** Set if the field is a list of this length, whose items stand directly in the list of its record. */
-  readonly inlined?: number;
-  /** See `trailing`. */
-  readonly isTrailing?: true;
-}
+/** How a value is stored in a command. `read` checks a decoded MessagePack value. */
+export type Field<T> = Codec<T, unknown, Plain>;
+export type Layout<T> = AnyLayout<T, unknown, Plain>;
 
 export function invalid(message: string): never {
   throw new CommandFormatError(message);
 }
 
-/** A text or a small integer, which is stored as it is. */
-export function plain<T extends Plain>(read: (item: unknown) => T): Field<T> {
-  return { write: (value) => value, read };
-}
+const COMBINATORS = new Combinators<unknown, Plain>({
+  fail: invalid,
+  length: (list) => readList(list).length,
+  item: (list, at, count) => (count ? readList(list).slice(at, at + count) : readList(list)[at]),
+  isOmitted: (item) => Array.isArray(item) && item.length === 0,
+});
 
-/** Refuses the values for which `findFault` returns a message. */
-export function checked<T>(field: Field<T>, findFault: (value: T) => string | false): Field<T> {
-  return {
-    write: field.write,
-    read(item) {
-      const value = field.read(item);
-      const fault = findFault(value);
-      return fault === false ? value : invalid(fault);
-    },
-  };
-}
+export const { checked, listOf, plain, record, trailing } = COMBINATORS;
 
 export const TEXT = plain((item) => {
   if (typeof item !== 'string') return invalid('expected a string');
@@ -93,10 +79,6 @@ export function readList(item: unknown): readonly unknown[] {
   return Array.isArray(item) ? item : invalid('expected a list');
 }
 
-export function listOf<T>(field: Field<T>): Field<readonly T[]> {
-  return { write: (values) => values.map(field.write), read: (item) => readList(item).map(field.read) };
-}
-
 /**
  * A flat list of pairs. It is built without `flatMap`, which is several times slower: a thread that serves requests
  * encodes a large write without yielding.
@@ -135,76 +117,14 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
   };
 }
 
-/**
- * A field that a later feature level has added to a record. Undefined ones at the end are left out, so that a command
- * that does not use them has the same bytes as in stored logs. Before another field, an empty list stands for undefined.
- */
-export function trailing<T>(field: Field<T>): Field<T | undefined> {
-  return {
-    isTrailing: true,
-    write: (value) => (value === undefined ? [] : field.write(value)),
-    read: (item) => (Array.isArray(item) && item.length === 0 ? undefined : field.read(item)),
-  };
-}
-
-/** The fields of an object, in the order in which they are stored. */
-export type Layout<T> = { readonly [Name in Exclude<keyof T, 'type'>]: Field<T[Name]> };
-
-/** An object as the list of its fields. With a `tag`, the list begins with the code of the object's type. */
-export function record<T>(
-  layout: Layout<T>,
-  tag?: { readonly type: string; readonly code: number },
-): Field<T> {
-  const fields = Object.entries<Field<unknown>>(layout);
-  return {
-    write(object) {
-      const items: Plain[] = tag ? [tag.code] : [];
-      let length = items.length;
-      for (const [name, field] of fields) {
-        const value = object[name as keyof T];
-        if (field.inlined) items.push(...(field.write(value) as Plain[]));
-        else items.push(field.write(value));
-        if (!field.isTrailing || value !== undefined) length = items.length;
-      }
-      return items.slice(0, length);
-    },
-    read(list) {
-      const items = readList(list);
-      const object: Record<string, unknown> = tag ? { type: tag.type } : {};
-      let at = tag ? 1 : 0;
-      for (const [name, field] of fields) {
-        if (field.isTrailing && at === items.length) break;
-        const value = field.read(field.inlined ? items.slice(at, at + field.inlined) : items[at]);
-        at += field.inlined ?? 1;
-        if (!field.isTrailing || value !== undefined) object[name] = value;
-        // Equal commands must have equal bytes.
-        else if (at === items.length)
-          invalid(`a command must omit its last field, ${name}, if it has no value`);
-      }
-      return at === items.length
-        ? (object as T)
-        : invalid(`expected ${at} fields, but found ${items.length}`);
-    },
-  };
-}
-
 /** One of several types of records, which their codes tell apart. */
 export function union<T extends { readonly type: string }>(
   what: string,
   codeOf: (type: T['type']) => number,
   layouts: { readonly [Type in T['type']]: Layout<Extract<T, { readonly type: Type }>> },
 ): Field<T> {
-  const [byType, byCode] = [new Map<string, Field<T>>(), new Map<unknown, Field<T>>()];
-  for (const [type, layout] of Object.entries(layouts)) {
-    const field = record(layout as Layout<T>, { type, code: codeOf(type) });
-    byType.set(type, field);
-    byCode.set(codeOf(type), field);
-  }
-  return {
-    write: (value) => byType.get(value.type)?.write(value) ?? invalid(`unknown ${what} type ${value.type}`),
-    read(item) {
-      const [code] = readList(item);
-      return byCode.get(code)?.read(item) ?? invalid(`unknown ${what} code ${Number(code)}`);
-    },
-  };
+  const variants = Object.entries<object>(layouts).map(
+    ([type, layout]) => [type, codeOf(type), layout] as const,
+  );
+  return COMBINATORS.tagged(what, (code) => code, variants);
 }

@@ -115,7 +115,7 @@ const BIN32_HEADER = Buffer.from([0xc6, 0, 0, 0, 0]);
 
 const DIGEST_BYTES = 32;
 const DIGEST = mapped(
-  checked(BYTES, ({ length }) => length === DIGEST_BYTES, `a digest must have ${DIGEST_BYTES} bytes`),
+  checked(BYTES, ({ length }) => length !== DIGEST_BYTES && `a digest must have ${DIGEST_BYTES} bytes`),
   (hex: string) => Buffer.from(hex, 'hex'),
   (bytes) => Buffer.from(bytes).toString('hex'),
 );

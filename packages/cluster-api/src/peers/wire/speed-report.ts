@@ -53,8 +53,7 @@ export const SPEED_REPORT = record<SpeedReport>({
     isLocked: FLAG,
     missed: checked(
       listOf(NODE_ID),
-      ({ length }) => length <= MAX_MISSED_MEMBERS,
-      'a pong lists too many members',
+      ({ length }) => length > MAX_MISSED_MEMBERS && 'a pong lists too many members',
     ),
     faultTolerance: nullable(INTEGER),
   }),
