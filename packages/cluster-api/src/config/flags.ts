@@ -17,7 +17,7 @@ export interface Flags extends SettingsSource {
 export function readFlags(args: readonly string[]): Flags {
   const values = new Map<string, string[]>();
   const command = buildCommand((name, value) => {
-    values.set(name, [...(values.get(name) ?? []), value]);
+    values.getOrInsert(name, []).push(value);
   });
   const errors: string[] = [];
   try {

@@ -30,25 +30,21 @@ export async function sendRequest(url: URL, options: RequestOptions): Promise<In
   const { method, headers = {}, headersTimeoutMs, silenceTimeoutMs, signal, ways = [null] } = options;
   const deadline = new AbortController();
   const timeoutError = new HeadersTimeoutError(`no answer within ${headersTimeoutMs} ms`);
-  const timer = setTimeout(() => deadline.abort(timeoutError), headersTimeoutMs);
-  try {
-    const socket = await openConnection(url, ways, AbortSignal.any([signal, deadline.signal]));
-    return await new Promise((resolve, reject) => {
-      const createConnection = () => socket;
-      const request = http.request(url, { protocol: 'http:', method, headers, signal, createConnection });
-      deadline.signal.addEventListener('abort', () => request.destroy(timeoutError));
-      request.on('error', reject);
-      request.on('response', (response) => {
-        response.setTimeout(silenceTimeoutMs, () => {
-          response.destroy(new Error(`no data for ${silenceTimeoutMs} ms`));
-        });
-        resolve(response);
+  using _timer = setTimeout(() => deadline.abort(timeoutError), headersTimeoutMs);
+  const socket = await openConnection(url, ways, AbortSignal.any([signal, deadline.signal]));
+  return await new Promise((resolve, reject) => {
+    const createConnection = () => socket;
+    const request = http.request(url, { protocol: 'http:', method, headers, signal, createConnection });
+    deadline.signal.addEventListener('abort', () => request.destroy(timeoutError));
+    request.on('error', reject);
+    request.on('response', (response) => {
+      response.setTimeout(silenceTimeoutMs, () => {
+        response.destroy(new Error(`no data for ${silenceTimeoutMs} ms`));
       });
-      request.end();
+      resolve(response);
     });
-  } finally {
-    clearTimeout(timer);
-  }
+    request.end();
+  });
 }
 
 /** Connects to the host of the URL. If the signal is aborted first, rejects with its reason. */

@@ -71,8 +71,7 @@ interface Reply {
 export function withConsole(next: RequestListener, folder: URL = BUILT): RequestListener {
   const loaded = new Map<Source, Promise<Loaded>>();
   const replyTo = async (request: IncomingMessage, source: Source): Promise<Reply> => {
-    const loading = loaded.get(source) ?? load(new URL(source.name, folder));
-    loaded.set(source, loading);
+    const loading = loaded.getOrInsertComputed(source, () => load(new URL(source.name, folder)));
     try {
       return fileReply(request, source, await loading);
     } catch (error) {

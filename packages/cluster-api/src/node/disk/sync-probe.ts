@@ -58,12 +58,9 @@ export class SyncProbe {
     this.#intervals = 0;
     let fault: string | null = null;
     try {
-      const handle = await open(join(this.#options.dataDir, 'log.db-wal'), 'r+');
+      await using handle = await open(join(this.#options.dataDir, 'log.db-wal'), 'r+');
       const onSynced = this.#options.onSync();
-      await handle
-        .datasync()
-        .finally(onSynced)
-        .finally(() => handle.close());
+      await handle.datasync().finally(onSynced);
     } catch (error) {
       fault = `an fsync of the log fails (${reasonOf(error)})`;
     }

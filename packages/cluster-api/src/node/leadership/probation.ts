@@ -56,9 +56,8 @@ export class Probation {
   }
 
   #historyOf(node: NodeId, now: number): History {
-    const history = this.#histories.get(node) ?? { healthySince: null, failures: 0, last: null };
+    const history = this.#histories.getOrInsert(node, { healthySince: null, failures: 0, last: null });
     if (now - (history.last?.at ?? now) >= FORGET_AFTER_MS) history.failures = 0;
-    this.#histories.set(node, history);
     return history;
   }
 }
