@@ -21,7 +21,10 @@ function linkedEnds(gate: () => Promise<void>, sockets = duplexPair()) {
     receive: () => null,
     call: async () => DONE,
     status: () => gate().then(() => 'well'),
-    memberCalls: { peerQuery: () => gate().then(() => QUERY_OUTCOME) },
+    memberCalls: {
+      peerQuery: () => gate().then(() => QUERY_OUTCOME),
+      token: () => gate().then(() => ({ type: 'ok', value: 'a.b.c' })),
+    },
     snapshot: ignore,
     digests: ignore,
     clock: ignore,
@@ -67,6 +70,19 @@ test.for([
   expect(await answer).toEqual(kind === 'peer query' ? QUERY_OUTCOME : 'well');
   ends.accepted.tick();
   await until(() => expect(ends.socket.writable).toBe(false));
+});
+
+test('token calls beyond the limit of a link fail at once, and leave room for peer queries', async () => {
+  const gate = Promise.withResolvers<void>();
+  const { dialled } = linkedEnds(() => gate.promise);
+  const request = { client: '10.0.0.5', tenure: '', audience: 'vault', algorithm: 'ES256' } as const;
+  const call = () => dialled.callMember('token', request, LONG_MS);
+  const admitted = Array.from({ length: DEFAULT_PEER_LIMITS.maxCallsPerLink }, call);
+  expect(await call()).toMatchObject({ problem: { reason: 'unavailable' } });
+  const query = dialled.callMember('peerQuery', '{}', LONG_MS);
+  gate.resolve();
+  expect(await query).toEqual(QUERY_OUTCOME);
+  expect(new Set((await Promise.all(admitted)).map(({ type }) => type))).toEqual(new Set(['ok']));
 });
 
 test.for([null, 'a'.repeat(32)])(
