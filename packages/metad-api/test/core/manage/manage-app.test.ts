@@ -380,7 +380,7 @@ describe('parameters', () => {
     ['GET', '/v1/diff', 'from=0&version=1'],
     ['GET', '/v1/explain', 'ip=10.1.0.1&cursor=L2E'],
     ['PUT', '/v1/data/a', 'subs=b'],
-    ['POST', '/v1/rule', 'hosts=10.1.0.1'],
+    ['POST', '/v1/rule', 'subs=b'],
     ['POST', '/v1/batch', 'consistency=local'],
     ['DELETE', '/v1/data', 'limit=1'],
     ['DELETE', '/v1/mapping', 'hosts=10.1.0.1'],
