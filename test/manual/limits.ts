@@ -130,7 +130,7 @@ const HOSTS: readonly Row[] = [
   ],
   [
     'enrolled hosts of a network',
-    `${count('kv-store/vm/registry/enrollment', 'DEFAULT_ENROLL_LIMIT')} by default`,
+    `${count('kv-store/vm/networks/enrollment', 'DEFAULT_ENROLL_LIMIT')} by default`,
     '[refused](enrollment.md#refusals)',
   ],
   [

@@ -5,26 +5,16 @@ import { CHAIN, eachAt, type File, type Rule, sourcesIn } from './rule.ts';
 // that are listed here may import them. Do not add a file: declare an interface in the core, and implement it in `vm`.
 
 const KV_STORE = [
-  'kv-store/src/apply/command-applier.ts',
-  'kv-store/src/apply/command-size.ts',
-  'kv-store/src/apply/content-change.ts',
-  'kv-store/src/apply/erase.ts',
-  'kv-store/src/apply/leases/lease-edits.ts',
-  'kv-store/src/apply/preconditions.ts',
-  'kv-store/src/apply/settings/settings-table.ts',
-  'kv-store/src/apply/strict-writes.ts',
-  'kv-store/src/apply/tables/client-rows.ts',
-  'kv-store/src/apply/undo/undo-conflicts.ts',
-  'kv-store/src/commands/admin.ts',
-  'kv-store/src/commands/command-layouts.ts',
-  'kv-store/src/commands/command-table.ts',
+  // Adds the commands, the kinds of records and the conflicts of `vm` to the types of the core.
   'kv-store/src/commands/command.ts',
-  'kv-store/src/compare/writes-between.ts',
-  'kv-store/src/state/kept-branches.ts',
-  'kv-store/src/state/planned-preview.ts',
+  // Adds the codes and the fields of those commands.
+  'kv-store/src/commands/command-table.ts',
+  // Passes `VmApplier` to the applier of commands, as its `VmFeatures`.
+  'kv-store/src/state/batch-applier.ts',
+  // Adds the changes of access to a preview, and previews a registration of hosts from its plan.
   'kv-store/src/state/previewer.ts',
+  // Opens the readers of `vm` in the transaction of a view.
   'kv-store/src/state/state-view.ts',
-  'kv-store/src/state/version-effects.ts',
 ];
 
 const METAD_API = [
@@ -32,12 +22,14 @@ const METAD_API = [
   'metad-api/src/metad-apps.ts',
   'metad-api/src/core/manage/base/host-permissions.ts',
   'metad-api/src/core/manage/base/permissions.ts',
+  'metad-api/src/core/manage/base/write-plan.ts',
+  'metad-api/src/core/manage/write/access-changes.ts',
   'metad-api/src/core/manage/write/conflicts.ts',
+  'metad-api/src/core/manage/write/write-problems.ts',
   'metad-api/src/core/metadata/pending-response.ts',
   'metad-api/src/core/metadata/request-recorder.ts',
   'metad-api/src/core/render/grant-document.ts',
   'metad-api/src/core/routing/client-types.ts',
-  'metad-api/src/core/replica.ts',
   'metad-api/src/core/view/boot-views.ts',
   'metad-api/src/core/view/entitlements.ts',
   'metad-api/src/core/view/guest-access.ts',

@@ -27,7 +27,7 @@ export const SLOW_IN_PACKAGES = [
   'kv-store/test/{data-directory,restore,store.crash-points,store.durability,store.kill,store.repair,store}',
   'kv-store/test/apply/checksums/row-checksums',
   'kv-store/test/apply/command-applier',
-  'kv-store/test/vm/registry/registration',
+  'kv-store/test/vm/planning/registration',
   'kv-store/test/apply/leases/*',
   'kv-store/test/apply/settings/rejoin-records',
   'kv-store/test/apply/tables/table-layout',

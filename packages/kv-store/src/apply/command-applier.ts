@@ -20,16 +20,8 @@ import {
 } from '../commands/feature-level.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
-import { HostEdits } from '../vm/registry/host-edits.ts';
-import { HostPlan } from '../vm/registry/host-plan.ts';
-import { createMappedHosts } from '../vm/registry/mapped-hosts.ts';
-import { ownerChanges } from '../vm/registry/owner-changes.ts';
-import { RecordEdits } from '../vm/registry/record-edits.ts';
-import { isRegistration, planRegistration, type Registration } from '../vm/registry/registration.ts';
-import { settingsAfter, withdrawals } from '../vm/signing-keys/key-set.ts';
-import { RegistryUndo } from '../vm/undo/registry-undo.ts';
+import type { Step, VmFeatures } from './boundary/vm-features.ts';
 import { CommandSize } from './command-size.ts';
-import { type ContentChange, withRecords } from './content-change.ts';
 import { eraseOldValues } from './erase.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history/history-table.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './history/kept-values.ts';
@@ -42,7 +34,7 @@ import { backupSettingsAfter } from './settings/backup-records.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
 import { areUnversioned, SettingsTable } from './settings/settings-table.ts';
 import { StrictWrites } from './strict-writes.ts';
-import { changesOf, joinChanges } from './tables/change.ts';
+import { type ContentChange, changesOf, joinChanges } from './tables/change.ts';
 import { ClientRows } from './tables/client-rows.ts';
 import { beginDeletions } from './tables/deletions.ts';
 import { findHidden } from './tables/hidden-rows.ts';
@@ -71,7 +63,7 @@ export const STATE_LIMITS: StateLimits = {
   large: LARGE_LIMITS,
 };
 
-/** The author and the undo budget of the version that withdraws the keys of former voters. */
+/** The author and the undo budget of a version that a change of the voters creates. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
 
 /**
@@ -91,16 +83,16 @@ export class CommandApplier {
   readonly #preconditions: Preconditions;
   readonly #strict: StrictWrites;
   readonly #leases: LeaseEdits;
-  readonly #records: RecordEdits;
   readonly #clients: ClientRows;
-  readonly #registryUndo: RegistryUndo;
+  readonly #vm: VmFeatures;
   readonly #size: CommandSize;
   readonly #limits: StateLimits;
   /** Caches `SkippedVersions.resumesAt`, which each write needs. */
   #resumesAt: Version | null = null;
 
-  constructor(db: Database.Database, limits: StateLimits) {
+  constructor(db: Database.Database, limits: StateLimits, vm: VmFeatures) {
     this.#db = db;
+    this.#vm = vm;
     this.#limits = limits;
     const { large } = limits;
     this.#trees = { data: new LeasedTree(db, large), mapping: new Tree(db, 'mapping', large) };
@@ -110,17 +102,15 @@ export class CommandApplier {
     this.#requests = new RequestTable(db, limits.requests);
     this.#kept = new KeptValues(db, limits.kept);
     this.#undo = new Undo(db, large);
-    this.#records = new RecordEdits(db);
     this.#clients = new ClientRows(db);
-    this.#registryUndo = new RegistryUndo(db, this.#clients);
-    this.#conflicts = new UndoConflicts(db, this.#registryUndo);
-    this.#preconditions = new Preconditions(db);
+    this.#conflicts = new UndoConflicts(db, vm);
+    this.#preconditions = new Preconditions(db, vm);
     this.#strict = new StrictWrites(db, this.#trees.data);
     this.#leases = new LeaseEdits(db);
     this.#size = new CommandSize({
       trees: this.#trees,
       clients: this.#clients,
-      records: this.#records,
+      vm,
       conditions: this.#preconditions,
       leases: this.#leases,
       undos: new UndoSize(db, large),
@@ -188,35 +178,27 @@ export class CommandApplier {
   }
 
   /**
-   * Plans a write that would be applied as a registration: one that only adds new hosts. Null for any other write.
-   * Changes no row.
+   * Whether a write would pass the checks of the core, and would replace no value above its leaves. Changes no row.
    */
-  planRegistration(write: WriteCommand, before: Position): Registration | null {
-    const time = timeOfWrite(write.time, before);
-    return planRegistration(write, {
-      featureLevel: before.featureLevel,
-      settings: this.#settings,
-      isRefused: () => this.#findRefusal(write, before) !== null,
-      fitsData: (operations) => {
-        const removals = write.isStrict ? this.#strict.plan(operations) : [];
-        return !('cause' in removals) && removals.length === 0;
-      },
-      editHosts: () => this.#editHosts(this.nextVersion(before), time, before),
-    });
+  acceptsAsItIs(write: WriteCommand, before: Position): boolean {
+    const { operations } = write;
+    if (isUndo(operations) || this.#findRefusal(write, before) !== null) return false;
+    const removals = write.isStrict ? this.#strict.plan(operations) : [];
+    return !('cause' in removals) && removals.length === 0;
   }
 
-  /**
-   * Applies a membership entry. Updates the records with which invited learners can join again. Withdraws the signing
-   * keys of all nodes that are not voters in the new membership, because those nodes may be gone permanently.
-   */
+  /** Applies a membership entry. Updates the records with which invited learners can join again. */
   applyMembership(membership: Membership, before: Position): Effect {
-    const step = { before: before.membership.membership, after: membership, index: before.applied.index + 1 };
+    const change = {
+      before: before.membership.membership,
+      after: membership,
+      index: before.applied.index + 1,
+    };
     this.#settings.apply([
-      { type: 'setSettings', settings: rejoinSettingsAfter(this.#settings.reader, step) },
+      { type: 'setSettings', settings: rejoinSettingsAfter(this.#settings.reader, change) },
     ]);
-    const voterIds: ReadonlySet<number> = voters(membership);
-    const keysOfNonVoters = this.#settings.keySet().keys.filter(({ node }) => !voterIds.has(node));
-    return this.#setSettings(withdrawals(keysOfNonVoters), VOTERS_CHANGED, { time: before.time, before });
+    const settings = this.#vm.settingsForVoters(voters(membership));
+    return this.#setSettings(settings, VOTERS_CHANGED, this.#stepAt(before.time, before));
   }
 
   #raiseLevel(level: number, before: Position): Effect {
@@ -225,30 +207,24 @@ export class CommandApplier {
     if (before.featureLevel < UNDO_LEVEL && featureLevel >= UNDO_LEVEL) this.#rules.touchAll(before.version);
     if (before.featureLevel < EXACT_CONDITIONS_LEVEL && featureLevel >= EXACT_CONDITIONS_LEVEL)
       beginDeletions(this.#settings, before.version);
-    const hasHosts =
-      before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#createMappedHosts(before);
-    const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
+    const hasNewRows = this.#vm.raiseLevel(featureLevel, before);
+    const changes = hasNewRows ? [{ type: 'reset', version: before.version } as const] : [];
     return { result: { type: 'applied', version: before.version }, changes, updates: { featureLevel } };
   }
 
-  #createMappedHosts(before: Position): boolean {
-    const step = { version: before.version, clientsAtOnce: this.#limits.large.rows };
-    return createMappedHosts(this.#editHosts(before.version, before.time, before), this.#clients.all(), step);
-  }
-
-  #editHosts(next: Version, time: number, { digest, featureLevel }: Position): HostEdits {
-    return new HostEdits(this.#records, this.#clients, {
-      version: next,
-      featureLevel,
-      idSeed: `${digest.toString('hex')} ${time}`,
-    });
+  #stepAt(time: number, before: Position): Step {
+    return { time, version: this.nextVersion(before), before };
   }
 
   #write(write: WriteCommand, before: Position): Effect {
     const time = timeOfWrite(write.time, before);
     const refusal = this.#findRefusal(write, before);
     if (refusal !== null) return { ...withoutChange(refusal), updates: { time } };
-    const effect = this.#applyAlone(write, time, before) ?? this.#applyOperations(write, time, before);
+    const { operations } = write;
+    const step = this.#stepAt(time, before);
+    const effect = isUndo(operations)
+      ? this.#applyUndo(operations[0], write, step)
+      : (this.#applyAlone(operations, write, step) ?? this.#applyOperations(operations, write, step));
     // A refused request is not remembered, because it may succeed later.
     const isApplied = effect.result.type === 'applied';
     if (isApplied) this.#leases.attachValues(write, this.#trees.data);
@@ -274,121 +250,95 @@ export class CommandApplier {
 
   /**
    * Applies a write that only sets unversioned settings, or whose command must be its only operation (`standsAlone`).
-   * Returns null for an undo, and for all other writes.
+   * Returns null for all other writes.
    */
-  #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
-    const [only, second] = write.operations;
-    const unversioned = () => ({
-      ...withoutChange({ type: 'applied', version: before.version }),
-      updates: { time },
-    });
+  #applyAlone([only, second]: readonly ContentCommand[], write: WriteCommand, step: Step): Effect | null {
+    const { time, before } = step;
     if (only?.type === 'setSettings' && second === undefined && areUnversioned(only, before.featureLevel)) {
       this.#settings.apply([only]);
-      return unversioned();
+      return withoutVersion({ type: 'applied' }, step);
     }
-    if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
-    if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
+    if (only === undefined || !standsAlone(only)) return null;
+    if (only.type === 'erase') return this.#erase(only.path, write, step);
     if (isLeaseCommand(only))
-      return this.#makeVersion(write, { time, before }, (recording) => {
+      return this.#makeVersion(write, step, (recording) => {
         const changed = this.#execute(this.#leases.apply(only, write.author, recording.version), recording);
         // Leases are stored as settings, and their commands change no other setting.
         return { ...changed, hasNewSettings: false, hasNewLeases: changed.hasNewSettings === true };
       });
-    if (only.type === 'addReport' || only.type === 'deleteReport') this.#records.reports.apply(only, time);
-    else if (only.type === 'recordBackup' || 'place' in only) {
+    if (only.type === 'recordBackup' || 'place' in only) {
       const settings = backupSettingsAfter(this.#settings.reader, only, time);
       this.#settings.apply([{ type: 'setSettings', settings }]);
-    } else {
-      const context = { time, voters: voters(before.membership.membership) };
-      const settings = settingsAfter(this.#settings.keySet(), only, context);
-      return this.#setSettings(settings, write, { time, before });
+      return withoutVersion({ type: 'applied' }, step);
     }
-    return unversioned();
+    const settings = this.#vm.applyAlone(only, step);
+    return settings === null
+      ? withoutVersion({ type: 'applied' }, step)
+      : this.#setSettings(settings, write, step);
   }
 
-  #erase(
-    path: string,
-    write: WriteCommand,
-    at: { readonly time: number; readonly before: Position },
-  ): Effect {
+  #erase(path: string, write: WriteCommand, step: Step): Effect {
+    const area = { path, records: this.#vm.recordsAt(path) };
     const tables = { history: this.#history, kept: this.#kept, requests: this.#requests };
-    const hidden = at.before.featureLevel >= ERASES_HIDDEN_LEVEL ? findHidden(this.#db, path) : [];
+    const hidden = step.before.featureLevel >= ERASES_HIDDEN_LEVEL ? findHidden(this.#db, path) : [];
     const operations: ContentCommand[] = [
       ...hidden.map((one) => ({ type: 'deleteValue', tree: 'data', path: one }) as const),
-      { type: 'setSettings', settings: [[ERASED_SETTING, String(this.nextVersion(at.before))]] },
+      { type: 'setSettings', settings: [[ERASED_SETTING, String(step.version)]] },
     ];
-    eraseOldValues(this.#db, path, tables);
-    const effect = this.#makeVersion(write, at, (recording) => this.#execute(operations, recording));
+    eraseOldValues(this.#db, area, tables);
+    const effect = this.#makeVersion(write, step, (recording) => this.#execute(operations, recording));
     // The hidden values (`/a` while `/a/b` exists) were just removed, so they are old values of this version. Marking
     // them as erased makes a read of an older version fail, rather than return wrong data.
-    if (hidden.length > 0) eraseOldValues(this.#db, path, tables);
+    if (hidden.length > 0) eraseOldValues(this.#db, area, tables);
     return effect;
   }
 
   #setSettings(
     settings: readonly Setting[],
     write: Pick<WriteCommand, 'author' | 'undoBytes'>,
-    at: { readonly time: number; readonly before: Position },
+    step: Step,
   ): Effect {
-    return this.#makeVersion(write, at, (recording) =>
+    return this.#makeVersion(write, step, (recording) =>
       this.#execute([{ type: 'setSettings', settings }], recording),
     );
   }
 
-  /**
-   * Applies an undo, or operations that may share a write. The write is still refused if it conflicts with a host, or
-   * if it is an undo that conflicts with a later version.
-   */
-  #applyOperations(write: WriteCommand, time: number, before: Position): Effect {
-    const { operations } = write;
+  /** Applies operations that may share a write. The shape of the data, or the features for VMs, can still refuse it. */
+  #applyOperations(operations: readonly ContentCommand[], write: WriteCommand, step: Step): Effect {
+    const removals = write.isStrict ? this.#strict.plan(operations) : [];
+    if ('cause' in removals) return withoutVersion({ type: 'shapeConflict', conflict: removals }, step);
     const changesOnlyData = operations.every((one) => 'tree' in one && one.tree === 'data');
-    const hosts =
-      changesOnlyData || before.featureLevel < HOSTS_LEVEL
-        ? null
-        : this.#editHosts(this.nextVersion(before), time, before);
-    const makeVersion = (change: (recording: Recording) => ContentChange): Effect =>
-      this.#makeVersion(write, { time, before }, (recording) => {
-        const changed = change(recording);
-        if (hosts === null) return changed;
-        if (!isRegistration(operations, this.#records))
-          return withRecords(changed, hosts, this.#clients, recording);
-        const records = hosts.finishNew(recording);
-        return { ...changed, records, owners: ownerChanges([], records.clients) };
-      });
-    const refused = (refusal: Refusal): Effect => ({
-      ...withoutChange({ ...refusal, version: before.version }),
-      updates: { time },
+    const needsPlan = !changesOnlyData && step.before.featureLevel >= HOSTS_LEVEL;
+    const plan = needsPlan ? this.#vm.plan(operations, write, step) : null;
+    if (plan !== null && 'type' in plan) return withoutVersion(plan, step);
+    const isStrict = changesOnlyData && write.isStrict === true;
+    return this.#makeVersion(write, step, (recording) => {
+      const { version, prior, notesDeletions = false } = recording;
+      const all = [...removals, ...(plan?.operations ?? operations)];
+      const changed = this.#execute(all, { version, prior, notesDeletions, isStrict }, needsPlan);
+      return plan?.finish(changed, recording) ?? changed;
     });
-    if (!isUndo(operations)) {
-      const removals = write.isStrict ? this.#strict.plan(operations) : [];
-      if ('cause' in removals) return refused({ type: 'shapeConflict', conflict: removals });
-      const plan =
-        hosts === null
-          ? operations
-          : new HostPlan(hosts, this.#settings, before.featureLevel).expand(operations, write);
-      if ('cause' in plan) return refused({ type: 'hostConflict', conflict: plan });
-      const isStrict = changesOnlyData && write.isStrict === true;
-      return makeVersion(({ version, prior, notesDeletions = false }) =>
-        this.#execute([...removals, ...plan], { version, prior, notesDeletions, isStrict }, hosts !== null),
-      );
-    }
-    const [undo] = operations;
+  }
+
+  #applyUndo(undo: UndoCommand, write: WriteCommand, step: Step): Effect {
     const effect = this.#undo.withOldValues(undo.version, () => {
-      const checked = this.#conflicts.check(undo, before, write);
-      if ('cause' in checked) return refused({ type: 'hostConflict', conflict: checked });
-      if (checked.type !== 'clear') return refused({ type: 'undoRefused', obstacle: checked });
-      return makeVersion((recording) => this.#restore(undo, checked, hosts, recording));
+      const checked = this.#conflicts.check(undo, write, step.before);
+      if (checked.type !== 'clear') return withoutVersion(checked, step);
+      return this.#makeVersion(write, step, (recording) => {
+        const plan = step.before.featureLevel >= HOSTS_LEVEL ? this.#vm.planUndo(undo.version, step) : null;
+        const changed = this.#restore(undo, checked, plan?.operations ?? [], recording);
+        return plan?.finish(changed, recording) ?? changed;
+      });
     });
-    return effect ?? refused({ type: 'undoRefused', obstacle: { type: 'notKept' } });
+    return effect ?? withoutVersion({ type: 'undoRefused', obstacle: { type: 'notKept' } }, step);
   }
 
   /** Runs `change` and records it as a new version, unless it changes nothing. */
   #makeVersion(
     { author, undoBytes }: Pick<WriteCommand, 'author' | 'undoBytes'>,
-    { time, before }: { readonly time: number; readonly before: Position },
+    { time, version: next, before }: Step,
     change: (recording: Recording) => ContentChange,
   ): Effect {
-    const next = this.nextVersion(before);
     // If `undoBytes` is 0, no old values are kept. If it is null (the first feature level), only the history keeps
     // them.
     const keptWriter = undoBytes ? this.#kept.begin(next, undoBytes) : null;
@@ -458,10 +408,10 @@ export class CommandApplier {
   #restore(
     { version: undone }: UndoCommand,
     areas: UndoAreas,
-    hosts: HostEdits | null,
+    planned: readonly ContentCommand[],
     recording: Recording,
   ): ContentChange {
-    const cleared = byTable(hosts === null ? [] : this.#registryUndo.restore(undone, hosts));
+    const cleared = byTable(planned);
     let hasOldVersions = false;
     const restoreTree = (name: TreeName) => {
       const [tree, area] = [this.#trees[name], areas[name]];
@@ -482,4 +432,9 @@ export class CommandApplier {
 
 function withoutChange(result: WriteResult): Effect {
   return { result, changes: [], updates: {} };
+}
+
+/** The effect of a write that is refused, or that changes only rows without a version. */
+function withoutVersion(result: Refusal | { readonly type: 'applied' }, { time, before }: Step): Effect {
+  return { result: { ...result, version: before.version }, changes: [], updates: { time } };
 }

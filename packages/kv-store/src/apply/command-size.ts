@@ -2,7 +2,7 @@ import { networkAt } from '../commands/client.ts';
 import { type Command, type ContentCommand, isUndo, type WriteCommand } from '../commands/command.ts';
 import { isLeaseCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
 import type { TreeName } from '../commands/state-content.ts';
-import type { RecordEdits } from '../vm/registry/record-edits.ts';
+import type { VmFeatures } from './boundary/vm-features.ts';
 import type { LeaseEdits } from './leases/lease-edits.ts';
 import { byTable } from './operations-by-table.ts';
 import type { Preconditions } from './preconditions.ts';
@@ -11,15 +11,13 @@ import type { Position } from './tables/position.ts';
 import type { Tree } from './tables/tree.ts';
 import type { UndoSize } from './undo/undo-size.ts';
 
-/** The estimated number of rows for one host, including index rows. A single mapping key can create a host. */
-const ROWS_PER_HOST = 5;
 /** A longer path is treated as several rows, because it is stored in several tables and indexes. */
 const PATH_CHARACTERS_PER_ROW = 128;
 
 interface Parts {
   readonly trees: { readonly [tree in TreeName]: Tree };
   readonly clients: ClientRows;
-  readonly records: RecordEdits;
+  readonly vm: VmFeatures;
   readonly conditions: Preconditions;
   readonly leases: LeaseEdits;
   readonly undos: UndoSize;
@@ -43,14 +41,14 @@ export class CommandSize {
    * large, because its work depends on the history.
    */
   rowsOf(command: Command, before: Position): number {
-    const { clients, maxRows } = this.#parts;
-    if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / ROWS_PER_HOST) ? Infinity : 0;
+    const { clients, vm, maxRows } = this.#parts;
+    if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / vm.rowsPerClient) ? Infinity : 0;
     const rows = command.type === 'write' ? this.#rowsOfWrite(command, before) : 0;
     return rows > maxRows ? Infinity : rows;
   }
 
   #rowsOfWrite({ operations, preconditions }: WriteCommand, before: Position): number {
-    const { trees, clients, conditions, maxRows } = this.#parts;
+    const { trees, clients, conditions, vm, maxRows } = this.#parts;
     if (operations[0]?.type === 'erase') return Infinity;
     const scansMappings = preconditions.some(
       ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
@@ -61,7 +59,7 @@ export class CommandSize {
     const rows = operations.reduce((sum, one) => sum + this.#rowsOf(one), Math.ceil(checked));
     if (rows > maxRows || !clearsAny(operations)) return rows;
     const { data, mapping } = byTable(operations);
-    if (mapping.some(clearsNetwork) && clients.exceed(maxRows / ROWS_PER_HOST)) return Infinity;
+    if (mapping.some(clearsNetwork) && clients.exceed(maxRows / vm.rowsPerClient)) return Infinity;
     return rows + trees.data.rowsClearedBy(data) + trees.mapping.rowsClearedBy(mapping);
   }
 
@@ -69,22 +67,9 @@ export class CommandSize {
   #rowsOf(operation: ContentCommand): number {
     if (isLeaseCommand(operation)) return this.#parts.leases.rowsOf(operation);
     if (standsAlone(operation)) return 1;
-    if (operation.type === 'enrollHost') return ROWS_PER_HOST * operation.nics.length;
-    if (operation.type === 'initSettings' || !isRegistryCommand(operation))
-      return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
-    const { clients, records } = this.#parts;
-    const present = records.stored.host(operation.name)?.addresses ?? [];
-    const given = operation.type === 'putHost' ? operation : undefined;
-    const grants = [given, present[0] === undefined ? undefined : clients.grant(present[0])];
-    const rowsPerAddress = grants.reduce(
-      (sum, grant) => sum + (grant?.mapping?.length ?? 0) + (grant?.rules?.length ?? 0),
-      1,
-    );
-    return (
-      ROWS_PER_HOST +
-      (given?.profiles?.length ?? 0) +
-      rowsPerAddress * (present.length + (given?.addresses?.length ?? 1) + (given?.macs?.length ?? 0))
-    );
+    const { vm } = this.#parts;
+    if (isRegistryCommand(operation)) return vm.rowsOf(operation);
+    return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? vm.rowsPerClient : 1);
   }
 }
 

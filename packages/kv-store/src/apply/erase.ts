@@ -1,11 +1,17 @@
 import type Database from 'better-sqlite3';
-import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
+import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';
-import { isFileAtOrBelow, PROFILES, profilePathOf } from '../vm/commands/profile.ts';
+import type { NameRange, RecordsAtPath } from './boundary/vm-features.ts';
 import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history/history-changes.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { KeptValues } from './history/kept-values.ts';
 import type { RequestTable } from './tables/request-table.ts';
+
+/** The data at and below a path, and the records that are treated as such data, which are boot files. */
+interface ErasedArea {
+  readonly path: string;
+  readonly records: RecordsAtPath;
+}
 
 export interface ErasableVersions {
   readonly inHistory: readonly Version[];
@@ -33,14 +39,14 @@ const PAGE_ROWS = 64;
  */
 export function eraseOldValues(
   db: Database.Database,
-  path: string,
+  area: ErasedArea,
   tables: { readonly history: HistoryTable; readonly kept: KeptValues; readonly requests: RequestTable },
 ): void {
-  const search = findErasable(db, path);
+  const search = findErasable(db, area);
   let step = search.next();
   while (!step.done) step = search.next();
   const { inHistory, inKept, changing } = step.value;
-  const isAtErasedPath = matcherOf(path);
+  const isAtErasedPath = matcherOf(area);
   // A change is [kind, name, old value]. It has no old value if the name was new, or if the history has only names.
   const erased = (change: ChangedName | PriorValue) =>
     isAtErasedPath(change) && change[2] != null ? [change[0], change[1], null, ERASED] : change;
@@ -56,22 +62,23 @@ export function eraseOldValues(
  */
 export function* findErasable(
   db: Database.Database,
-  path: string,
+  area: ErasedArea,
 ): Generator<undefined, ErasableVersions, undefined> {
-  const { inHistory, changing } = yield* searchHistory(db, path);
+  const { inHistory, changing } = yield* searchHistory(db, area);
   const has = (rows: string, column: string) => {
     const [at, below] = [`${column} = :path`, `${column} >= :from AND ${column} < :to`];
     return `EXISTS (SELECT 1 FROM ${rows} ${at}) OR EXISTS (SELECT 1 FROM ${rows} ${below})`;
   };
   const ask = (sql: string) =>
     db.prepare<NameRange & { version?: number; kind?: string }, 0 | 1>(`SELECT ${sql}`).pluck();
-  const [data, files] = [{ path, ...rangeBelow(path) }, fileNamesAt(path)];
+  const data = { path: area.path, ...rangeBelow(area.path) };
+  const { kind, ranges } = area.records;
   const kept = ask(has('kept WHERE version = :version AND kind = :kind AND before IS NOT NULL AND', 'name'));
   const inKept = new Set<Version>();
   for (const [i, version] of db.prepare<[], Version>('SELECT version FROM undo').pluck().all().entries()) {
     if (
       kept.get({ ...data, version, kind: 'data' }) ||
-      files.some((names) => kept.get({ ...names, version, kind: 'file' }))
+      ranges.some((names) => kept.get({ ...names, version, kind }))
     )
       inKept.add(version);
     if (i % PAGE_ROWS === 0) yield;
@@ -83,17 +90,17 @@ export function* findErasable(
   }
   const isPresent =
     ask(has('data WHERE', 'path')).get(data) === 1 ||
-    files.some((names) => ask(has("registry WHERE kind = 'file' AND", 'name')).get(names) === 1);
+    ranges.some((names) => ask(has('registry WHERE kind = :kind AND', 'name')).get({ ...names, kind }) === 1);
   return { inHistory, inKept: [...inKept], changing, isPresent };
 }
 
-function* searchHistory(db: Database.Database, path: string) {
+function* searchHistory(db: Database.Database, area: ErasedArea) {
   const page = db
     .prepare<[after: number], [version: Version, changes: string | null]>(
       `SELECT version, changes FROM history WHERE version > ? ORDER BY version LIMIT ${PAGE_ROWS}`,
     )
     .raw();
-  const isAtErasedPath = matcherOf(path);
+  const isAtErasedPath = matcherOf(area);
   const [inHistory, changing]: [Version[], Version[]] = [[], []];
   for (let after: number | undefined = 0; after !== undefined;) {
     const rows = page.all(after);
@@ -109,29 +116,7 @@ function* searchHistory(db: Database.Database, path: string) {
   return { inHistory, changing };
 }
 
-/** One name, and a range of names: `from` is inclusive, `to` is exclusive. */
-interface NameRange {
-  readonly path: string;
-  readonly from: string;
-  readonly to: string;
-}
-
-function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean {
+function matcherOf({ path, records }: ErasedArea): (change: ChangedName | PriorValue) => boolean {
   return ([kind, name]) =>
-    kind === 'file' ? isFileAtOrBelow(name, path) : kind === 'data' && isAtOrBelow(name, path);
-}
-
-/** The names of the boot files that are treated as being at or below a path: see `isFileAtOrBelow`. */
-function fileNamesAt(path: string): NameRange[] {
-  const [top, owner, folder = 'cloud-init', file, deeper] = segmentsOf(path);
-  const between = (from: string, to = '\u{10ffff}') => ({ path: '', from, to });
-  if (top === undefined) return [between('')];
-  const isProfile = `/${top}` === PROFILES;
-  if (isProfile && folder !== 'cloud-init') return [{ path, from: '', to: '' }];
-  if ((top !== 'nodes' && !isProfile) || folder !== 'cloud-init' || deeper !== undefined) return [];
-  // The files of profiles are named `/profiles/NAME/FILE`, and those of hosts `HOST/FILE`. So only the former are in
-  // the range from `/` to the next character, `0`.
-  if (owner === undefined) return isProfile ? [between('/', '0')] : [between('', '/'), between('0')];
-  const name = (isProfile ? profilePathOf(owner) : owner) + (file === undefined ? '' : `/${file}`);
-  return [{ path: name, from: `${name}/`, to: `${name}0` }];
+    kind === records.kind ? records.includes(name) : kind === 'data' && isAtOrBelow(name, path);
 }

@@ -6,8 +6,8 @@ import type { SettingsCommand } from './settings/settings-table.ts';
 import type { RuleCommand } from './tables/rule-table.ts';
 
 /**
- * Groups the operations of a write by the table that they change. Only their order within a table matters. Commands on
- * hosts, ranges and networks are left out: `HostPlan` expands them into operations of these four kinds.
+ * Groups the operations of a write by the table that they change. Only their order within a table matters. Commands for
+ * VMs are left out: `VmFeatures.plan` expands them into operations of these four kinds.
  */
 export function byTable(operations: readonly ContentCommand[]) {
   const found = {

@@ -6,9 +6,7 @@ import { EXACT_CONDITIONS_LEVEL, VISIBLE_EQUALS_LEVEL } from '../commands/featur
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
-import { profilePathOf } from '../vm/commands/profile.ts';
-import { dataPathOf } from '../vm/commands/registry.ts';
-import { RegistryView } from '../vm/registry/registry-view.ts';
+import type { VmFeatures } from './boundary/vm-features.ts';
 import { decodeNames } from './history/history-changes.ts';
 import { SettingsTable } from './settings/settings-table.ts';
 import { ClientRows } from './tables/client-rows.ts';
@@ -40,17 +38,17 @@ export class Preconditions {
     [version: number],
     { bytes: number; lastUnlisted: number | null }
   >;
-  readonly #registry: RegistryView;
+  readonly #vm: VmFeatures;
   readonly #rulesVersion: Database.Statement<[host: string], number>;
   readonly #clients: ClientRows;
   readonly #settings: SettingsTable;
   /** The networks with mappings. Finding them reads every row, so the conditions of a write share the result. */
   #networks: ReadonlySet<string> | null = null;
 
-  constructor(db: Database.Database) {
+  constructor(db: Database.Database, vm: VmFeatures) {
     this.#clients = new ClientRows(db);
     this.#settings = new SettingsTable(db);
-    this.#registry = new RegistryView(db);
+    this.#vm = vm;
     this.#rulesVersion = db.prepare<[string], number>('SELECT version FROM rules WHERE host = ?').pluck();
     this.#trees = { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') };
     this.#changesAfter = db
@@ -110,9 +108,10 @@ export class Preconditions {
   /** Returns the branch of a condition, or null if its rows can't tell whether it has changed. */
   #branchOf(condition: Omit<PendingCondition, 'index'>, { featureLevel, versionFloor }: Position) {
     const { tree, path, version } = condition;
-    if (featureLevel < EXACT_CONDITIONS_LEVEL || version < versionFloor || tree === 'rules') return null;
+    if (featureLevel < EXACT_CONDITIONS_LEVEL || version < versionFloor) return null;
     if (tree === 'data' || tree === 'mapping') return { deletions: this.#trees[tree].deletions, path };
-    return { deletions: this.#trees.data.deletions, path: dataPathOfCondition(condition) };
+    const branch = this.#vm.branchOf(condition);
+    return branch === null ? null : { deletions: this.#trees.data.deletions, path: branch };
   }
 
   #check(condition: Precondition, position: Position): Result {
@@ -124,11 +123,11 @@ export class Preconditions {
       this.#settings.skippedVersions(position).has(condition.version)
     )
       return 'fails';
-    if (tree === 'hostData' || tree === 'profileData')
+    if (this.#vm.branchOf(condition) !== null)
       return condition.type === 'unchangedSince' && condition.version <= position.version
         ? this.#lookBack(condition.version, position)
         : 'fails';
-    if (tree !== 'data' && tree !== 'mapping') return this.#checkSingleRow(tree, condition, position);
+    if (tree !== 'data' && tree !== 'mapping') return this.#checkSingleRow(condition, position);
     switch (condition.type) {
       case 'absent':
         return resultOf(!this.#hasValue(tree, path));
@@ -146,14 +145,9 @@ export class Preconditions {
   }
 
   /** Checks a precondition on rules or on a record. These have one row each. */
-  #checkSingleRow(
-    kind: Exclude<ConditionKind, TreeName | 'hostData' | 'profileData' | 'setting'>,
-    condition: Precondition,
-    position: Position,
-  ) {
-    const name = condition.path.slice(1);
-    const changedAt =
-      kind === 'rules' ? this.#rulesVersion.get(name) : this.#registry.row(kind, name)?.touched;
+  #checkSingleRow(condition: Precondition, position: Position) {
+    const [kind, name] = [condition.tree, condition.path.slice(1)];
+    const changedAt = kind === 'rules' ? this.#rulesVersion.get(name) : this.#vm.lastChangeOf(kind, name);
     if (condition.type !== 'unchangedSince')
       return resultOf((changedAt === undefined) === (condition.type === 'absent'));
     if (condition.version > position.version) return 'fails';
@@ -208,7 +202,10 @@ export class Preconditions {
    */
   #firstChanged(pending: readonly PendingCondition[], position: Position): number | null {
     if (pending.length === 0) return null;
-    const byPath = groupByPath(pending);
+    const byPath = Map.groupBy(pending, (condition) => {
+      const branch = this.#vm.branchOf(condition);
+      return branch === null ? `${condition.tree}:${condition.path}` : `data:${branch}`;
+    });
     const since = Math.min(...pending.map(({ version }) => version));
     let first = Number.POSITIVE_INFINITY;
     const fail = (conditions: readonly PendingCondition[], changedAt: number) => {
@@ -236,26 +233,6 @@ export class Preconditions {
         first = one.index;
     return first === Number.POSITIVE_INFINITY ? null : first;
   }
-}
-
-function groupByPath(pending: readonly PendingCondition[]): Map<string, PendingCondition[]> {
-  const groups = new Map<string, PendingCondition[]>();
-  for (const condition of pending) {
-    const { tree, path } = condition;
-    const key =
-      tree === 'hostData' || tree === 'profileData'
-        ? `data:${dataPathOfCondition(condition)}`
-        : `${tree}:${path}`;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [condition]);
-    else group.push(condition);
-  }
-  return groups;
-}
-
-/** The branch of the data that a condition of the kind `hostData` or `profileData` is about. */
-export function dataPathOfCondition({ tree, path }: Pick<Precondition, 'tree' | 'path'>): string {
-  return (tree === 'hostData' ? dataPathOf : profilePathOf)(path.slice(1));
 }
 
 function resultOf(holds: boolean): 'holds' | 'fails' {

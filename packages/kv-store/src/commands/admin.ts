@@ -1,9 +1,3 @@
-import type { IssuerCommand } from '../vm/commands/issuer.ts';
-import type { LeaseCommand } from './lease.ts';
-
-/** The commands that are the only operation of their write. All but those on leases need the scope `admin`. */
-export type AdminCommand = EraseCommand | BackupCommand | IssuerCommand | LeaseCommand;
-
 /** Removes the old values at and below a path of the data. A boot file is treated as `/nodes/HOST/cloud-init/FILE`. */
 export interface EraseCommand {
   readonly type: 'erase';

@@ -5,8 +5,9 @@ import {
   type Operations,
   type WriteCommand,
 } from './command.ts';
-import { COMMAND, PRECONDITION, WRITE_LEASE } from './command-layouts.ts';
+import { PRECONDITION, WRITE_LEASE } from './command-layouts.ts';
 import {
+  COMMAND,
   isAdminCommand,
   isLeaderCommand,
   isRegistryCommand,

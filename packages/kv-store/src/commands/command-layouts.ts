@@ -1,10 +1,7 @@
 // The fields of each command, in the order in which they are stored. Never change or reorder them, because old logs are
 // replayed. A new field must be `trailing`.
 
-import { type Issuer, SIGNING_ALGORITHMS } from '../vm/commands/issuer.ts';
-import { type HostIdentity, REPORT_PARTS, SESSION_MODES } from '../vm/commands/registry.ts';
-import type { ConditionKind, Precondition } from './command.ts';
-import { COMMANDS, type CodedCommand } from './command-table.ts';
+import type { CodedCommand, ConditionKind, Precondition, VmCommand } from './command.ts';
 import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL } from './feature-level.ts';
 import {
   checked,
@@ -12,24 +9,20 @@ import {
   FLAG,
   indexIn,
   invalid,
+  type Layout,
   listOf,
   nullable,
   oneOf,
-  optional,
   PATH,
   pairsOf,
   plain,
-  readList,
   record,
   TEXT,
   trailing,
   union,
   WHOLE_NUMBER,
 } from './fields.ts';
-import type { Grant } from './grant.ts';
 import { type LeaseId, MAX_LEASE_MS, type WriteLease } from './lease.ts';
-import { isMacClient } from './mac-address.ts';
-import type { Plain } from './message-pack.ts';
 import { ROOT } from './path.ts';
 import type { AccessMode, AccessRule, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
@@ -45,94 +38,35 @@ const FEATURE_LEVEL = plain((level) =>
     ? level
     : invalid(`a feature level must be an integer from ${FIRST_FEATURE_LEVEL} to ${LAST_FEATURE_LEVEL}`),
 );
-const TRUE = checked(
+export const TRUE = checked(
   FLAG,
   (isSet) => !isSet && 'a command must omit an optional flag unless it is set',
 ) as Field<true>;
 
-/** Names become segments of paths. */
-const NAME = checked(
-  TEXT,
-  (name) =>
-    /^\.{0,2}$|\//.test(name) &&
-    `invalid name ${JSON.stringify(name)}: a name must not be empty, "." or "..", or contain a slash`,
-);
-const NAMES = checked(
-  listOf(NAME),
-  (names) => new Set(names).size < names.length && 'a list contains the same name twice',
-);
-const MACS = checked(NAMES, (macs) => !macs.every(isMacClient) && 'expected a list of MAC addresses');
-const TEXTS = listOf(TEXT);
-const TEXT_PAIRS = pairsOf(TEXT, TEXT);
-const NAMED_TEXTS = pairsOf(NAME, TEXT);
+export const TEXTS = listOf(TEXT);
+export const TEXT_PAIRS = pairsOf(TEXT, TEXT);
 
 const TREES: readonly TreeName[] = ['data', 'mapping'];
 const TREE = indexIn(TREES, 'tree: expected the data or the mappings');
-const LEAVES = pairsOf(
+export const LEAVES = pairsOf(
   checked(PATH, (path) => path === ROOT && 'the root cannot have a value'),
   TEXT,
 );
 
 const RULE_PAIRS = pairsOf(PATH, oneOf<AccessMode>([0, 1], 'mode of an access rule: expected 0 or 1'));
-const RULES: Field<readonly AccessRule[]> = {
+export const RULES: Field<readonly AccessRule[]> = {
   write: (rules) => RULE_PAIRS.write(rules.map(({ path, mode }) => [path, mode])),
   read: (item) => RULE_PAIRS.read(item).map(([path, mode]) => ({ path, mode })),
-};
-
-const GRANT = { ...record<Grant>({ mapping: LEAVES, rules: nullable(RULES) }), inlined: 2 };
-
-/** A removal has null in place of the mapping. */
-const RANGE_PARTS = record<{ mapping: Grant['mapping'] | null; rules: Grant['rules'] }>({
-  mapping: nullable(LEAVES),
-  rules: nullable(RULES),
-});
-const RANGE_GRANT: Field<Grant | null> = {
-  inlined: 2,
-  write: (grant) => RANGE_PARTS.write(grant ?? { mapping: null, rules: null }),
-  read(items) {
-    const { mapping, rules } = RANGE_PARTS.read(items);
-    return mapping && { mapping, rules };
-  },
-};
-
-/** One flat list: the number of audiences, the audiences, and the names and values of the JWT claims. */
-const HOST_IDENTITY: Field<HostIdentity> = {
-  write: ({ audiences, claims }) => [String(audiences.length), ...audiences, ...claims.flat()],
-  read(item) {
-    const [count, ...texts] = TEXTS.read(item);
-    const audiences = texts.slice(0, Number(count));
-    if (audiences.length === 0 || String(audiences.length) !== count)
-      invalid('the identity token settings of a host have an invalid audience count');
-    return { audiences, claims: TEXT_PAIRS.read(texts.slice(audiences.length)) };
-  },
-};
-
-const ALGORITHM = oneOf(SIGNING_ALGORITHMS, 'signing algorithm');
-
-/** An empty list stands for null. */
-const ISSUER: Field<Issuer | null> = {
-  write: (issuer): Plain =>
-    issuer === null
-      ? []
-      : [issuer.url, String(issuer.lifetimeSeconds), String(issuer.rotationSeconds), ...issuer.algorithms],
-  read(item) {
-    if (readList(item).length === 0) return null;
-    const [url, lifetime, rotation, ...algorithms] = readList(item);
-    if (algorithms.length === 0)
-      invalid('an issuer of identity tokens must have at least one signing algorithm');
-    return {
-      url: TEXT.read(url),
-      algorithms: algorithms.map(ALGORITHM.read),
-      lifetimeSeconds: WHOLE_NUMBER.read(lifetime),
-      rotationSeconds: WHOLE_NUMBER.read(rotation),
-    };
-  },
 };
 
 const LEASE_ID = { name: PATH, token: WHOLE_NUMBER };
 export const WRITE_LEASE = record<WriteLease>({ ...LEASE_ID, ownsValues: FLAG });
 
-export const COMMAND = union<CodedCommand>('command', (type) => COMMANDS[type].code, {
+export type Layouts<T extends CodedCommand> = {
+  readonly [Type in T['type']]: Layout<Extract<T, { readonly type: Type }>>;
+};
+
+export const CORE_LAYOUTS: Layouts<Exclude<CodedCommand, VmCommand>> = {
   merge: { tree: TREE, leaves: LEAVES },
   replace: { tree: TREE, path: PATH, leaves: LEAVES },
   delete: { tree: TREE, paths: listOf(PATH), onlyLists: trailing(TRUE) },
@@ -147,65 +81,7 @@ export const COMMAND = union<CodedCommand>('command', (type) => COMMANDS[type].c
   renewVersion: {},
   skipVersions: { time: WHOLE_NUMBER },
 
-  putHost: {
-    name: NAME,
-    creates: FLAG,
-    takesOver: FLAG,
-    addresses: optional(NAMES),
-    networks: optional(NAMES),
-    mapping: optional(LEAVES),
-    rules: optional(nullable(RULES)),
-    files: optional(NAMED_TEXTS),
-    instanceId: optional(TEXT),
-    tenant: optional(TEXT),
-    session: optional(nullable(oneOf(SESSION_MODES, 'session mode'))),
-    identity: optional(nullable(HOST_IDENTITY)),
-    macs: trailing(optional(MACS)),
-    texts: trailing(optional(NAMED_TEXTS)),
-    profiles: trailing(optional(NAMES)),
-    merge: trailing(optional(FLAG)),
-    takesData: trailing(optional(TRUE)),
-  },
-  deleteHost: { name: NAME },
-  bindAddress: { name: NAME, address: NAME, takesOver: FLAG, addsNetwork: FLAG },
-  releaseAddress: { name: NAME, address: NAME },
-  setNextGrant: { name: NAME, network: NAME, grant: GRANT },
-  enrollHost: {
-    network: NAME,
-    uuid: TEXT,
-    vm: TEXT,
-    nics: MACS,
-    tags: TEXTS,
-    files: NAMED_TEXTS,
-    proof: trailing(NAME),
-  },
-  reattachHost: { name: NAME, uuid: NAME, proof: TEXT },
-  putProfile: {
-    name: NAME,
-    files: optional(NAMED_TEXTS),
-    tenant: optional(TEXT),
-    merge: trailing(FLAG),
-    takesData: trailing(TRUE),
-  },
-  deleteProfile: { name: NAME },
-  setRange: { name: TEXT, grant: RANGE_GRANT },
-  setNetwork: { name: NAME, value: TEXT },
-  initSettings: { settings: TEXT_PAIRS },
-  addReport: {
-    address: NAME,
-    tenure: TEXT,
-    instanceId: TEXT,
-    part: oneOf(REPORT_PARTS, 'type of guest report: expected boot or password'),
-    value: TEXT,
-  },
-  deleteReport: { name: NAME },
-
   erase: { path: PATH },
-  setIssuer: { issuer: ISSUER },
-  addKey: { id: TEXT, node: WHOLE_NUMBER, algorithm: ALGORITHM, publicKey: TEXT, follows: TEXT },
-  retireKeys: { afterSeconds: WHOLE_NUMBER },
-  withdrawKey: { id: TEXT },
-  redateKeys: {},
   recordBackup: { value: TEXT },
   recordBackupPlace: { place: TEXT, value: TEXT, isScheduled: FLAG },
   retireBackupPlace: { place: TEXT },
@@ -213,7 +89,7 @@ export const COMMAND = union<CodedCommand>('command', (type) => COMMANDS[type].c
   releaseLease: LEASE_ID,
   renewLeases: { leases: listOf(record<LeaseId>(LEASE_ID)) },
   advanceLeases: { elapsedMs: LEASE_MS },
-});
+};
 
 const KIND = indexIn<ConditionKind>(
   [...TREES, 'rules', 'host', 'range', 'network', 'hostData', 'profile', 'profileData', 'setting'],

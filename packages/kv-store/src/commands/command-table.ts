@@ -1,22 +1,28 @@
 import type { RegistryCommand } from '../vm/commands/registry.ts';
-import type { AdminCommand } from './admin.ts';
-import type { Command, ContentCommand, LeaderCommand, Operations, UndoCommand } from './command.ts';
+import { VM_COMMANDS, VM_LAYOUTS } from '../vm/commands/vm-commands.ts';
+import type {
+  AdminCommand,
+  CodedCommand,
+  Command,
+  LeaderCommand,
+  Operations,
+  UndoCommand,
+} from './command.ts';
+import { CORE_LAYOUTS } from './command-layouts.ts';
 import {
   BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
   COMPARISON_LEVEL,
-  CORRECTED_TIME_LEVEL,
-  ENROLLMENT_LEVEL,
   FIRST_FEATURE_LEVEL,
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   NEXT_GRANTS_LEVEL,
-  PROFILES_LEVEL,
   REATTACH_LEVEL,
   RENEWAL_LEVEL,
   SKIPPED_VERSIONS_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
+import { union } from './fields.ts';
 import type { LeaseCommand } from './lease.ts';
 
 /**
@@ -41,8 +47,6 @@ export const WRITE_FORMAT = WRITE_FORMATS[REATTACH_LEVEL];
 /** A feature level that has a write format. */
 export type WriteLevel = keyof typeof WRITE_FORMATS;
 
-/** Every command except `write`, which only wraps other commands and has no code. */
-export type CodedCommand = ContentCommand | UndoCommand | LeaderCommand;
 type CommandType = CodedCommand['type'];
 
 interface CommandRow<Type extends CommandType> {
@@ -82,35 +86,23 @@ export const COMMANDS = {
   renewVersion: { code: 10, level: RENEWAL_LEVEL, family: 'leader', isAlone: true, grows: false },
   skipVersions: { code: 11, level: SKIPPED_VERSIONS_LEVEL, family: 'leader', isAlone: true, grows: false },
   undo: { code: 16, level: UNDO_LEVEL, family: 'basic', isAlone: true, grows: true },
-  putHost: { code: 32, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
-  deleteHost: { code: 33, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
-  bindAddress: { code: 34, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
-  releaseAddress: { code: 35, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
-  setRange: { code: 36, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
-  setNetwork: { code: 37, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
-  initSettings: { code: 38, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
-  addReport: { code: 39, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: true },
-  deleteReport: { code: 40, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: false },
   erase: { code: 41, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
-  setIssuer: { code: 42, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
-  addKey: { code: 43, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
-  retireKeys: { code: 44, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
-  withdrawKey: { code: 45, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
-  redateKeys: { code: 46, level: CORRECTED_TIME_LEVEL, family: 'admin', isAlone: true, grows: false },
-  setNextGrant: { code: 48, level: NEXT_GRANTS_LEVEL, family: 'registry', isAlone: false, grows: true },
   recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'admin', isAlone: true, grows: false },
   recordBackupPlace: { code: 50, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
   retireBackupPlace: { code: 51, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
-  putProfile: { code: 52, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: true },
-  deleteProfile: { code: 53, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: false },
-  enrollHost: { code: 54, level: ENROLLMENT_LEVEL, family: 'registry', isAlone: false, grows: true },
-  reattachHost: { code: 55, level: REATTACH_LEVEL, family: 'registry', isAlone: false, grows: true },
   // The manage API sends these only from `LEASES_LEVEL` on. That level has no write format of its own.
   acquireLease: { code: 64, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: true },
   releaseLease: { code: 65, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
   renewLeases: { code: 66, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
   advanceLeases: { code: 67, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
+  ...VM_COMMANDS,
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
+
+/** The encoding of any command: its code, and then its fields. */
+export const COMMAND = union<CodedCommand>('command', (type) => COMMANDS[type].code, {
+  ...CORE_LAYOUTS,
+  ...VM_LAYOUTS,
+});
 
 const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
   Object.entries(WRITE_FORMATS).map(([level, format]) => [format, Number(level)]),
@@ -132,7 +124,7 @@ export function levelOfOperations(operations: Operations): WriteLevel {
 }
 
 /** The commands whose row has `isAlone`. */
-type LoneCommand = Extract<
+export type LoneCommand = Extract<
   CodedCommand,
   {
     type: {

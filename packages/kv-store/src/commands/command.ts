@@ -1,6 +1,7 @@
-import type { HostConflict, RecordKind, RegistryCommand } from '../vm/commands/registry.ts';
-import type { AdminCommand } from './admin.ts';
-import type { LeaseConflict, WriteLease } from './lease.ts';
+import type { IssuerCommand } from '../vm/commands/issuer.ts';
+import { type HostConflict, RECORD_KINDS, type RegistryCommand } from '../vm/commands/registry.ts';
+import type { BackupCommand, EraseCommand } from './admin.ts';
+import type { LeaseCommand, LeaseConflict, WriteLease } from './lease.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
 
@@ -8,7 +9,12 @@ import type { Version } from './version.ts';
  * The kinds of rows that a write can change: values of a tree, access rules, or records of the registry (the table of
  * hosts, address ranges and networks).
  */
-export type ChangeKind = TreeName | 'rules' | RecordKind;
+export type ChangeKind = (typeof CHANGE_KINDS)[number];
+const CHANGE_KINDS = ['data', 'mapping', 'rules', ...RECORD_KINDS] as const;
+
+export function isChangeKind(kind: string): kind is ChangeKind {
+  return CHANGE_KINDS.some((one) => one === kind);
+}
 
 /**
  * The kinds of things that a precondition can check. For rules and records its path is `/NAME`. For
@@ -59,6 +65,12 @@ export type ContentCommand =
   | { readonly type: 'setSettings'; readonly settings: readonly Setting[] }
   | RegistryCommand
   | AdminCommand;
+
+/** The commands that are the only operation of their write. All but those on leases need the scope `admin`. */
+export type AdminCommand = EraseCommand | BackupCommand | IssuerCommand | LeaseCommand;
+
+/** The commands that `vm/` defines. The core passes them to `VmFeatures`. */
+export type VmCommand = RegistryCommand | IssuerCommand;
 
 /** Restores the values that a version replaced. It can be refused, so it is the only operation of its write. */
 export interface UndoCommand {
@@ -173,6 +185,9 @@ export type LeaderCommand =
  * A command in the log. Only logs of releases before 0.1.0 have a ContentCommand outside a write; it leaves no history.
  */
 export type Command = WriteCommand | ContentCommand | LeaderCommand;
+
+/** Every command except `write`, which only wraps other commands and has no code. */
+export type CodedCommand = ContentCommand | UndoCommand | LeaderCommand;
 
 /** Maximum length of `WriteCommand.author`, in bytes of UTF-8. */
 export const MAX_AUTHOR_BYTES = 256;

@@ -6,9 +6,9 @@ import { INVITATION_USES_SETTING, REJOIN_SETTING } from '../apply/settings/rejoi
 import { DELETIONS_SINCE_SETTING } from '../apply/tables/deletions.ts';
 import type { Position } from '../apply/tables/position.ts';
 import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
+import { isChangeKind } from '../commands/command.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
 import { UNVERSIONED_SETTING } from '../commands/state-content.ts';
-import { isRecordKind } from '../vm/commands/registry.ts';
 
 /**
  * Why a row differs between two states. `write`: a write between them changed the row. `none`: no write changed the
@@ -112,7 +112,7 @@ export class WritesBetween {
     // Reports create no version. Nor does the entry that raises the level and creates the hosts of older mappings.
     if (row.kind === 'report' || (from.featureLevel < HOSTS_LEVEL && to.featureLevel >= HOSTS_LEVEL))
       return 'unknown';
-    if (!isRecordKind(row.kind)) return this.#mayChangeHosts ? null : 'none';
+    if (!isChangeKind(row.kind)) return this.#mayChangeHosts ? null : 'none';
     const cause = this.#causeByVersion(row);
     // A host that was created implicitly by a mapping is removed with that mapping, and the history may not list the
     // host.

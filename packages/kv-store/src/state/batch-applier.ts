@@ -15,6 +15,7 @@ import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
 import { WRITE_FORMAT } from '../commands/command-table.ts';
 import { REATTACH_LEVEL, ROW_CHECKSUMS_LEVEL, STANDALONE_LEVEL } from '../commands/feature-level.ts';
+import { VmApplier } from '../vm/vm-applier.ts';
 import { readCommand } from './entry-command.ts';
 import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
 
@@ -35,6 +36,7 @@ export class BatchApplier {
     (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
   >;
   readonly #checksums: ChecksumWriter;
+  #vm: VmApplier;
   #commands: CommandApplier;
   #position: Position;
   /** Whether the file may still have the seal from the last `close`. */
@@ -47,7 +49,8 @@ export class BatchApplier {
     this.#limits = limits;
     this.#pausesAtComparison = pausesAtComparison;
     this.#checksums = new ChecksumWriter(db);
-    this.#commands = new CommandApplier(db, limits);
+    this.#vm = new VmApplier(db, limits.large);
+    this.#commands = new CommandApplier(db, limits, this.#vm);
     this.#savePosition = db.prepare(SAVE_POSITION);
     this.#applyAll = db.transaction((entries, stopsAtLarge) =>
       this.#checksums.track(() => this.#applyRows(entries, stopsAtLarge)),
@@ -58,6 +61,10 @@ export class BatchApplier {
 
   get commands(): CommandApplier {
     return this.#commands;
+  }
+
+  get vm(): VmApplier {
+    return this.#vm;
   }
 
   get position(): Position {
@@ -83,7 +90,8 @@ export class BatchApplier {
   reload(): void {
     this.#checksums.reload();
     this.#position = readPosition(this.#file, this.#db);
-    this.#commands = new CommandApplier(this.#db, this.#limits);
+    this.#vm = new VmApplier(this.#db, this.#limits.large);
+    this.#commands = new CommandApplier(this.#db, this.#limits, this.#vm);
   }
 
   /** Returns the entry's command, unless that is slow to decode, and its work. The work of a large entry is Infinity. */

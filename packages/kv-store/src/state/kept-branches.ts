@@ -5,18 +5,11 @@ import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
-import { RECORD_KINDS, type RecordKind } from '../vm/commands/registry.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */
 export interface KeptBranch {
   readonly tree: TreeName;
   readonly path: string;
-}
-
-interface KeptRecord {
-  readonly kind: RecordKind;
-  readonly path: string;
-  readonly before: string | null;
 }
 
 /** Returns the first kept name in byte order that is not before `from`. */
@@ -66,14 +59,6 @@ export class KeptBranches {
     for (const [kind, prefix] of prefixes)
       for (const seek of this.#seeks(version, kind))
         for (let name = seek(prefix); name?.startsWith(prefix); name = seek(`${name}\0`)) yield [kind, name];
-  }
-
-  /** The records that the version changed. Only hosts and profiles have their earlier text. */
-  records(version: Version): KeptRecord[] {
-    const ofKind = this.#db.prepare<[number, RecordKind], KeptRecord>(
-      "SELECT kind, name AS path, iif(kind IN ('host', 'profile'), before, NULL) AS before FROM kept WHERE version = ? AND kind = ?",
-    );
-    return RECORD_KINDS.flatMap((kind) => ofKind.all(version, kind));
   }
 
   /**

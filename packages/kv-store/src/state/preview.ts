@@ -1,23 +1,14 @@
 import type { ChangeKind, WriteResult } from '../commands/command.ts';
-import type { Setting } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
-import type { AccessChange } from './version-effects.ts';
 
-/** What a write would do to the current state. */
-export interface Preview {
+/** What a write would do to the rows of the current state. */
+export interface RowsPreview {
   /** The version of the state before the write. */
   readonly version: Version;
   readonly result: WriteResult;
   readonly changes: readonly PreviewedChange[];
   /** Whether there are more changes than these. */
   readonly isTruncated: boolean;
-  /** The changes of who may read what. */
-  readonly access: readonly AccessChange[];
-  /**
-   * All settings of session tokens after the write, if any of them changes. Commands on hosts can change them, and
-   * `changes` never lists settings.
-   */
-  readonly sessionSettings?: readonly Setting[];
 }
 
 export interface PreviewOptions {

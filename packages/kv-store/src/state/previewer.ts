@@ -1,13 +1,16 @@
 import type Database from 'better-sqlite3';
-import type { CommandApplier } from '../apply/command-applier.ts';
-import type { Position } from '../apply/tables/position.ts';
-import { type ChangeKind, isUndo, type WriteCommand } from '../commands/command.ts';
+import { timeOfWrite } from '../apply/tables/position.ts';
+import type { ChangeKind, WriteCommand } from '../commands/command.ts';
 import type { Version } from '../commands/version.ts';
-import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../vm/commands/registry.ts';
-import type { AccessPrior } from '../vm/registry/earlier-access.ts';
-import { planPreview } from './planned-preview.ts';
-import type { Preview, PreviewedChange, PreviewOptions } from './preview.ts';
+import { type AccessPreview, beginAccessPreview } from '../vm/access/access-preview.ts';
+import type { AccessPrior } from '../vm/access/earlier-access.ts';
+import { planPreview } from '../vm/access/planned-preview.ts';
+import type { BatchApplier } from './batch-applier.ts';
+import type { PreviewedChange, PreviewOptions, RowsPreview } from './preview.ts';
 import { StateView } from './state-view.ts';
+
+/** What a write would do to the current state. */
+export interface Preview extends RowsPreview, AccessPreview {}
 
 const MAX_CHANGES = 10_000;
 /** The list of changes is truncated after the change that makes it exceed this number of characters. */
@@ -26,31 +29,29 @@ export class Previewer {
     this.#view = new StateView(db, () => db.inTransaction);
   }
 
-  run(commands: CommandApplier, write: WriteCommand, before: Position, { isBrief }: PreviewOptions): Preview {
+  run(
+    { commands, vm, position: before }: BatchApplier,
+    sent: WriteCommand,
+    { isBrief }: PreviewOptions,
+  ): Preview {
+    const write = { ...sent, idempotencyKey: '' };
     const reset = commands.mark();
     this.#db.exec('BEGIN IMMEDIATE');
     try {
-      const registration = commands.planRegistration({ ...write, idempotencyKey: '' }, before);
+      const step = { time: timeOfWrite(write.time, before), version: commands.nextVersion(before), before };
+      const registration = vm.planRegistration(write, step);
       const planned = registration && planPreview(registration, write.undoBytes, this.#view.effects());
-      if (planned !== null) {
-        const result = { type: 'applied', version: commands.nextVersion(before) } as const;
+      if (planned !== null && commands.acceptsAsItIs(write, before)) {
+        const result = { type: 'applied', version: step.version } as const;
         const { access, changes } = planned;
         return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
       }
-      const sessionStamp = this.#view.setting(SESSION_STAMP_SETTING);
-      const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);
+      const finishAccess = beginAccessPreview(this.#view, write.operations);
+      const { result } = commands.apply(write, before);
       const { version } = result;
       const head = { version: before.version, result };
       if (version === before.version) return { ...head, changes: [], isTruncated: false, access: [] };
-      const undone = isUndo(write.operations) ? write.operations[0].version : null;
-      const access = [...this.#view.effects().accessChanges(version, undone)].filter(
-        (one) => one !== undefined,
-      );
-      const hasSameSessionSettings = this.#view.setting(SESSION_STAMP_SETTING) === sessionStamp;
-      const settings = hasSameSessionSettings
-        ? {}
-        : { sessionSettings: this.#view.settings(SESSION_SETTINGS) };
-      return { ...head, ...this.#changesOf(version), access, ...settings };
+      return { ...head, ...this.#changesOf(version), ...finishAccess(version) };
     } finally {
       // SQLite has rolled back by itself after a disk error.
       if (this.#db.inTransaction) this.#db.exec('ROLLBACK');
@@ -63,11 +64,11 @@ export class Previewer {
    * an undo if they are too large for the history. The new values are the current rows.
    */
   #changesOf(version: Version): Pick<Preview, 'changes' | 'isTruncated'> {
-    const effects = this.#view.effects();
-    const listed = effects.listed(version)?.toSorted(([a], [b]) => rankOf(a) - rankOf(b));
+    const versions = this.#view.versions();
+    const listed = versions.listed(version)?.toSorted(([a], [b]) => rankOf(a) - rankOf(b));
     const priors: AccessPrior[] = [];
     let characters = 0;
-    for (const [kind, path, before] of listed ?? effects.kept(version)) {
+    for (const [kind, path, before] of listed ?? this.#view.effects().kept(version)) {
       characters += before?.length ?? 0;
       if (priors.push([kind, path, before]) > MAX_CHANGES || characters > MAX_CHARACTERS) break;
     }
@@ -80,7 +81,7 @@ export class Previewer {
       characters += (before?.length ?? 0) + (after?.length ?? 0);
       if (characters > MAX_CHARACTERS) return { changes, isTruncated: true };
     }
-    const hasAllOldValues = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
+    const hasAllOldValues = listed !== undefined || (priors.length > 0 && !versions.hasTables(version));
     return { changes, isTruncated: !hasAllOldValues || priors.length > MAX_CHANGES };
   }
 }

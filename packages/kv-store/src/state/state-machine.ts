@@ -36,8 +36,8 @@ import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { type AppliedEntries, BatchApplier } from './batch-applier.ts';
 import { LargeJobs } from './large-jobs.ts';
 import { writeSeal } from './position-seal.ts';
-import type { Preview, PreviewOptions } from './preview.ts';
-import { Previewer } from './previewer.ts';
+import type { PreviewOptions } from './preview.ts';
+import { type Preview, Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
 import { WriteLock } from './write-lock.ts';
 
@@ -322,7 +322,7 @@ export class StateMachine {
   previewHere(write: WriteCommand, options: PreviewOptions = {}): Preview {
     return namingFile(this.#file, () => {
       this.#previewer ??= new Previewer(this.#db);
-      return this.#previewer.run(this.#batches.commands, write, this.#batches.position, options);
+      return this.#previewer.run(this.#batches, write, options);
     });
   }
 

@@ -14,10 +14,13 @@ import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
 import { decodeLogId } from '../log/entry-codec.ts';
+import { GrantTexts } from '../vm/access/grant-texts.ts';
+import { VersionEffects } from '../vm/access/version-effects.ts';
+import { isRecordKind } from '../vm/commands/registry.ts';
+import { bootFilesAt } from '../vm/registry/boot-file-names.ts';
 import { RegistryView } from '../vm/registry/registry-view.ts';
-import { GrantTexts } from './grant-texts.ts';
 import { type KeptBranch, KeptBranches } from './kept-branches.ts';
-import { VersionEffects } from './version-effects.ts';
+import { VersionRows } from './version-rows.ts';
 
 export interface StateReader {
   /** Runs `query` in one read transaction, so it sees one version. It must not keep the view or return a promise. */
@@ -66,6 +69,7 @@ export class StateView {
   readonly #isInTransaction: () => boolean;
   #additions: ReturnType<typeof prepareAdditions> | null = null;
   #registry: RegistryView | null = null;
+  #versions: VersionRows | null = null;
   #effects: VersionEffects | null = null;
   #grants: GrantTexts | null = null;
   /** Cached until the transaction ends. */
@@ -222,7 +226,7 @@ export class StateView {
    */
   erasable(path: string): Generator<undefined, ErasableVersions, undefined> {
     this.#open();
-    return findErasable(this.#db, path);
+    return findErasable(this.#db, { path, records: bootFilesAt(path) });
   }
 
   /**
@@ -254,12 +258,22 @@ export class StateView {
   }
 
   /**
-   * Reads what single versions have changed, and who gained access by them.
+   * Reads what is stored about single versions.
+   * @internal
+   */
+  versions(): VersionRows {
+    this.#open();
+    this.#versions ??= new VersionRows(this.#db);
+    return this.#versions;
+  }
+
+  /**
+   * Reads which records single versions have changed, and who gained access by them.
    * @internal
    */
   effects(): VersionEffects {
     this.#open();
-    this.#effects ??= new VersionEffects(this.#db);
+    this.#effects ??= new VersionEffects(this.#db, this.versions());
     return this.#effects;
   }
 
@@ -280,6 +294,16 @@ export class StateView {
   text(kind: ChangeKind, name: string): string | null {
     if (kind === 'data' || kind === 'mapping') return this.value(kind, name) ?? null;
     return (kind === 'rules' ? this.#open().rules(name) : this.registry().row(kind, name)?.value) ?? null;
+  }
+
+  /**
+   * The last version that has written a value, a client's rules or a record. Undefined if there is no such row.
+   * @internal
+   */
+  lastWriteOf(kind: ChangeKind, name: string): Version | undefined {
+    return isRecordKind(kind)
+      ? this.registry().row(kind, name)?.touched
+      : this.versions().lastWriteOf(kind, name);
   }
 
   /** The number of values, including hidden ones. Reads every row. */

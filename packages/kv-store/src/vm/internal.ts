@@ -6,15 +6,17 @@
  * @module
  */
 
+export type { AccessPrior, EarlierAccess } from './access/earlier-access.ts';
+export type { ClientKind } from './access/grant-texts.ts';
+export type { AccessChange, HostAccess } from './access/version-effects.ts';
 export * from './commands/host-addresses.ts';
 export * from './commands/issuer.ts';
 export * from './commands/profile.ts';
 export * from './commands/registry.ts';
-export type { AccessPrior, EarlierAccess } from './registry/earlier-access.ts';
-export * from './registry/enrollment.ts';
-export { firstGrantOf, hostsToRegister } from './registry/registration.ts';
+export { replacesData } from './hosts/tenant-data.ts';
+export * from './networks/enrollment.ts';
+export { tenantOfNetwork } from './networks/tenant-boundary.ts';
+export { firstGrantOf, hostsToRegister } from './planning/registration.ts';
 export * from './registry/registry-view.ts';
-export { tenantOfNetwork } from './registry/tenant-boundary.ts';
-export { replacesData } from './registry/tenant-data.ts';
 export { redatedKeys } from './signing-keys/key-dates.ts';
 export { type KeySet, readKeySet } from './signing-keys/key-set.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
-import { BARE_FORMAT, decodeCommand, encodeCommand } from '../../src/commands/command-codec.ts';
 import {
-  COMMANDS,
   type CodedCommand,
-  mayGrowState,
-  WRITE_FORMATS,
-} from '../../src/commands/command-table.ts';
+  type ContentCommand,
+  type Operations,
+  writeOf,
+} from '../../src/commands/command.ts';
+import { BARE_FORMAT, decodeCommand, encodeCommand } from '../../src/commands/command-codec.ts';
+import { COMMANDS, mayGrowState, WRITE_FORMATS } from '../../src/commands/command-table.ts';
 import { TAGGED_FORMAT } from '../../src/commands/tag.ts';
 import { version } from '../../src/commands/version.ts';
 import { encodeAtLevel } from '../support/old-commands.ts';

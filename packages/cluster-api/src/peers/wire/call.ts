@@ -1,6 +1,6 @@
 import { type Obstacle, type Version, version, type WriteResult } from '@metad/kv-store';
-import type { Tag, WireReader } from '@metad/kv-store/internal';
-import { CONFLICT_CAUSES, type HostConflict, isRecordKind } from '@metad/kv-store/internal/vm';
+import { isChangeKind, type Tag, type WireReader } from '@metad/kv-store/internal';
+import { CONFLICT_CAUSES, type HostConflict } from '@metad/kv-store/internal/vm';
 import type { LogId, LogIndex, Membership, NodeId, Term } from '@metad/raft-core';
 import {
   BYTES,
@@ -177,8 +177,7 @@ const OBSTACLE = mapped(
   ({ reason: type, kind, name }): Obstacle => {
     if (type === 'notKept') return { type };
     if (type === 'exposes') return { type, host: name };
-    const isKind = kind === 'data' || kind === 'mapping' || kind === 'rules' || isRecordKind(kind);
-    if (type === 'overwrites' && isKind) return { type, kind, name };
+    if (type === 'overwrites' && isChangeKind(kind)) return { type, kind, name };
     return malformed(`unknown reason for a refused undo: ${JSON.stringify(type.slice(0, 40))}`);
   },
 );

@@ -3,7 +3,6 @@ import type { ContentCommand } from '../../commands/command.ts';
 import { UNVERSIONED_SETTINGS_LEVEL } from '../../commands/feature-level.ts';
 import { type Setting, type SettingsReader, UNVERSIONED_SETTING } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { type KeySet, readKeySet } from '../../vm/signing-keys/key-set.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../history/skipped-versions.ts';
 
@@ -48,10 +47,6 @@ export class SettingsTable {
 
   skippedVersions({ version }: { readonly version: Version }): SkippedVersions {
     return SkippedVersions.parse(this.get(SKIPPED_SETTING), version);
-  }
-
-  keySet(): KeySet {
-    return readKeySet(this.reader);
   }
 
   /** An empty value removes the setting. */

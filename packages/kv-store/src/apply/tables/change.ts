@@ -77,6 +77,13 @@ export interface ChangedRows {
   } | null;
 }
 
+/** What the operations of one write have changed. */
+export interface ContentChange extends ChangedRows {
+  /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
+  readonly hasOldVersions?: boolean;
+  readonly owners?: OwnerChanges | undefined;
+}
+
 /** Returns one Change for each kind of changed rows. */
 export function changesOf(
   { data, mapping, rules, hasNewSettings, hasNewLeases, records }: ChangedRows,

@@ -5,7 +5,6 @@ import type { Grant } from '../../commands/grant.ts';
 import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Leaf } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import { hostNamedBy } from '../../vm/commands/host-model.ts';
 import { prepareRulesLookup } from '../checksums/rules-lookup.ts';
 import { decodeRules } from '../tables/rule-table.ts';
 
@@ -44,19 +43,9 @@ export class ClientRows {
     return this.#statements.hasData.get(path, from, to) === 1;
   }
 
-  /**
-   * The host NAME if the client's key `node` points to `/nodes/NAME`, and the version that set the key. Null otherwise,
-   * and outside the default network.
-   */
-  hostByNodeKey(client: string): { readonly host: string; readonly since: Version } | null {
-    const row = client.includes('@') ? undefined : this.#statements.leaf.get(`/${client}/node`);
-    const host = row && hostNamedBy(row.value);
-    return row && host ? { host, since: row.version } : null;
-  }
-
-  /** All clients that have, or had until this write, a mapping, rules or a host. Reads every row. */
-  all(): string[] {
-    return this.#statements.all.all();
+  /** The target of a key of the client's mapping, such as `/node`, and the version that set it. Skips a hidden value. */
+  key(client: string, key: string): { readonly value: string; readonly version: Version } | undefined {
+    return this.#statements.leaf.get(`/${client}${key}`);
   }
 
   /** The networks in which an IP address has a mapping. Reads every row. */
@@ -127,8 +116,10 @@ export function clientSql(path: string): string {
   return `substr(${path}, 2, instr(substr(${path}, 2) || '/', '/') - 1)`;
 }
 
+/** SQL for the clients that have a mapping. */
+export const MAPPED_CLIENTS = `SELECT DISTINCT ${clientSql('path')} FROM mapping`;
+
 function prepareStatements(db: Database.Database) {
-  const mapped = `SELECT DISTINCT ${clientSql('path')} FROM mapping`;
   return {
     leaves: db
       .prepare<[from: string, to: string], Leaf>(
@@ -149,12 +140,7 @@ function prepareStatements(db: Database.Database) {
         'SELECT EXISTS (SELECT 1 FROM data WHERE path = ?) OR EXISTS (SELECT 1 FROM data WHERE path >= ? AND path < ?)',
       )
       .pluck(),
-    mapped: db.prepare<[], string>(`${mapped} ORDER BY 1`).pluck(),
-    all: db
-      .prepare<[], string>(
-        `${mapped} UNION SELECT host FROM rules UNION SELECT name FROM registry WHERE kind IN ('address', 'unnamed') ORDER BY 1`,
-      )
-      .pluck(),
+    mapped: db.prepare<[], string>(`${MAPPED_CLIENTS} ORDER BY 1`).pluck(),
     exceed: db
       .prepare<[number, number], 0 | 1>(
         'SELECT (SELECT 1 FROM main.mapping LIMIT 1 OFFSET ?) IS 1 OR (SELECT 1 FROM main.rules LIMIT 1 OFFSET ?) IS 1',

@@ -1,13 +1,11 @@
 import type Database from 'better-sqlite3';
-import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../../commands/command.ts';
+import type { ChangeKind, Refusal, UndoCommand, WriteCommand } from '../../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
 import { ALLOW, type Grant, targetsOf } from '../../commands/grant.ts';
 import { canonicalPath, joinPath, parentOf, ROOT, rangeBelow, segmentsOf } from '../../commands/path.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
-import type { HostConflict } from '../../vm/commands/registry.ts';
-import { HostExposure } from '../../vm/undo/host-exposure.ts';
-import type { RegistryUndo } from '../../vm/undo/registry-undo.ts';
+import type { VmFeatures } from '../boundary/vm-features.ts';
 import { withPlainTable } from '../checksums/checksum-writer.ts';
 import { asideTables } from '../history/aside-tables.ts';
 import type { Position } from '../tables/position.ts';
@@ -33,54 +31,43 @@ export interface UndoAreas {
 export class UndoConflicts {
   readonly #db: Database.Database;
   readonly #statements: ReturnType<typeof prepareStatements>;
+  readonly #vm: VmFeatures;
 
-  readonly #registry: RegistryUndo;
-  readonly #exposure: HostExposure;
-
-  constructor(db: Database.Database, registry: RegistryUndo) {
-    this.#registry = registry;
-    this.#exposure = new HostExposure(db);
+  constructor(db: Database.Database, vm: VmFeatures) {
+    this.#vm = vm;
     this.#db = db;
     this.#statements = prepareStatements(db);
   }
 
   /** Returns the first reason to refuse that the command does not override, or else the areas to restore. */
-  check(
-    undo: UndoCommand,
-    before: Pick<Position, 'versionFloor' | 'featureLevel'>,
-    write: Pick<WriteCommand, 'isByAdmin'>,
-  ): HostConflict | Obstacle | UndoAreas {
+  check(undo: UndoCommand, write: WriteCommand, before: Position): Refusal | UndoAreas {
     const { version } = undo;
     const others = asideTables(this.#db, version).map(
       ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
     );
     // A change of the schema would make SQLite compile all statements again.
-    if (others.length === 0) return this.#check(undo, before, write);
+    if (others.length === 0) return this.#check(undo, write, before);
     return withPlainTable(this.#db, 'kept', () => {
       // The view shadows the table of the same name, so that all statements include the aside tables, which have the
       // rows of a very large deletion.
       this.#db.exec(`CREATE TEMP VIEW kept AS
         SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
       try {
-        return this.#check(undo, before, write);
+        return this.#check(undo, write, before);
       } finally {
         this.#db.exec('DROP VIEW temp.kept');
       }
     });
   }
 
-  #check(
-    undo: UndoCommand,
-    { versionFloor, featureLevel }: Pick<Position, 'versionFloor' | 'featureLevel'>,
-    write: Pick<WriteCommand, 'isByAdmin'>,
-  ): HostConflict | Obstacle | UndoAreas {
+  #check(undo: UndoCommand, write: WriteCommand, before: Position): Refusal | UndoAreas {
     const { version, overwrites, exposes } = undo;
-    const refusal = this.#registry.check(undo, write, featureLevel);
+    const refusal = this.#vm.checkUndo(undo, write, before);
     if (refusal !== null) return refusal;
-    const changed = overwrites ? null : this.#findLaterChange({ version, floor: versionFloor });
-    if (changed !== null) return { type: 'overwrites', ...changed };
-    const host = exposes ? null : this.#findExposed(version, featureLevel);
-    if (host !== null) return { type: 'exposes', host };
+    const changed = overwrites ? null : this.#findLaterChange({ version, floor: before.versionFloor });
+    if (changed !== null) return { type: 'undoRefused', obstacle: { type: 'overwrites', ...changed } };
+    const host = exposes ? null : this.#findExposed(version, before.featureLevel);
+    if (host !== null) return { type: 'undoRefused', obstacle: { type: 'exposes', host } };
     return { type: 'clear', data: this.#areaOf(version, 'data'), mapping: this.#areaOf(version, 'mapping') };
   }
 
@@ -166,7 +153,7 @@ export class UndoConflicts {
 
   /** Finds a range, client or host that got access to the restored data after the version. */
   #findExposed(version: Version, featureLevel: number): string | null {
-    const { rulesSince, rulesOf, lostRulesSince, targets, rangesSince, hasNewAccess } = this.#statements;
+    const { rulesSince, rulesOf, lostRulesSince, targets, hasNewAccess } = this.#statements;
     const restores = (path: string) =>
       this.#statements.hasValue.get(version, 'data', path) !== undefined ||
       this.#restoresBelow(version, 'data', path);
@@ -175,8 +162,8 @@ export class UndoConflicts {
     const allows = ({ path, mode }: AccessRule) => mode === ALLOW && restores(fixedPart(path));
     const grantShows = ({ mapping, rules }: Grant) =>
       rules?.some(allows) ?? mapping.some(([, target]) => shows(target));
-    for (const [range, text] of rangesSince.iterate({ version }))
-      if (grantShows(JSON.parse(text))) return range;
+    const range = this.#vm.findExposedRange(version, grantShows);
+    if (range !== null) return range;
     // A client without rules may read the targets of its mapping.
     const clientsThatLostRules = new Set(lostRulesSince.all({ version }));
     if (clientsThatLostRules.size === 0 && !hasNewAccess.get({ version })) return null;
@@ -188,7 +175,7 @@ export class UndoConflicts {
       const isNew = setBy > version || clientsThatLostRules.has(client);
       if (isNew && rulesOf.get(client) === undefined && shows(target)) return client;
     }
-    return featureLevel >= NEXT_GRANTS_LEVEL ? this.#exposure.findReader(version, grantShows) : null;
+    return featureLevel >= NEXT_GRANTS_LEVEL ? this.#vm.findExposedHost(version, grantShows) : null;
   }
 }
 
@@ -233,15 +220,6 @@ function prepareStatements(db: Database.Database) {
     rulesSince: db
       .prepare<[version: number], [host: string, rules: string]>(
         'SELECT host, rules FROM rules WHERE version > ? ORDER BY host',
-      )
-      .raw(),
-    // The clients of a removed range fall back to a range with a shorter prefix, which may be old. So after the removal
-    // of any range, all ranges are treated as new.
-    rangesSince: db
-      .prepare<{ version: number }, [range: string, grant: string]>(
-        `SELECT name, value FROM registry WHERE kind = 'range' AND (version > :version OR EXISTS (
-           SELECT 1 FROM undo JOIN main.kept ON kept.version = undo.version AND kind = 'range' AND removed = 1
-           WHERE undo.version > :version)) ORDER BY name`,
       )
       .raw(),
     hasNewAccess: db.prepare<{ version: number }, 0 | 1>(HAS_NEW_ACCESS).pluck(),

@@ -1,7 +1,7 @@
 // A profile is stored once: a host has only the names of its profiles, and each read derives the rest from that list.
 // The tools use this module too, also in a browser.
 
-import type { Operations } from '../../commands/command.ts';
+import type { Operations, Precondition } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
 import { dataPathOf } from './registry.ts';
 
@@ -17,6 +17,12 @@ export const PROFILES = '/profiles';
 /** The path of a profile's data. It is also the owner of the profile's boot files. */
 export function profilePathOf(name: string): string {
   return `${PROFILES}/${name}`;
+}
+
+/** The branch of the data that a precondition of the kind `hostData` or `profileData` stands for; otherwise null. */
+export function dataPathOfCondition({ tree, path }: Pick<Precondition, 'tree' | 'path'>): string | null {
+  if (tree === 'hostData') return dataPathOf(path.slice(1));
+  return tree === 'profileData' ? profilePathOf(path.slice(1)) : null;
 }
 
 /**

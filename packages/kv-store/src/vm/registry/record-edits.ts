@@ -3,7 +3,6 @@ import { RowInserter } from '../../apply/checksums/row-inserter.ts';
 import type { Recording } from '../../apply/history/prior-values.ts';
 import { isRecordKind, type RecordKind } from '../commands/registry.ts';
 import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
-import { ReportTable } from './report-table.ts';
 
 /** The change of one row, from `stored` to `value`. Null means that there is no row. */
 interface Edit {
@@ -22,7 +21,7 @@ interface Edit {
 export class RecordEdits {
   /** Reads the rows as they were before this write. Does not show the collected changes. */
   readonly stored: RegistryView;
-  readonly reports: ReportTable;
+  readonly #onHostChanged: (name: string) => void;
   /**
    * In the order in which the write first read or changed the rows. The history lists the records in this order, so it
    * must be equal on all nodes.
@@ -34,9 +33,10 @@ export class RecordEdits {
   readonly #remove: Database.Statement<[kind: string, name: string]>;
   readonly #touch: Database.Statement<[version: number, kind: string, name: string]>;
 
-  constructor(db: Database.Database) {
+  /** `onHostChanged` is called after the row of an existing host was replaced or removed. */
+  constructor(db: Database.Database, onHostChanged: (name: string) => void) {
     this.stored = new RegistryView(db);
-    this.reports = new ReportTable(db);
+    this.#onHostChanged = onHostChanged;
     this.#added = new RowInserter(db, 'registry', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.registry WHERE kind = ? AND name = ?');
     this.#touch = db.prepare('UPDATE main.registry SET touched = ? WHERE kind = ? AND name = ?');
@@ -93,7 +93,7 @@ export class RecordEdits {
       } else if (value === null) this.#remove.run(kind, name);
       else if (stored === null) this.#added.add(kind, name, version, version, value);
       else this.#added.insert(kind, name, version, version, value);
-      if (kind === 'host' && stored !== null && value !== stored) this.reports.dropOutdated(name);
+      if (kind === 'host' && stored !== null && value !== stored) this.#onHostChanged(name);
     }
     this.#added.flush();
     this.discard();
@@ -106,11 +106,7 @@ export class RecordEdits {
   }
 
   #editOf(kind: RowKind, name: string): Edit {
-    let edits = this.#byName.get(kind);
-    if (edits === undefined) {
-      edits = new Map();
-      this.#byName.set(kind, edits);
-    }
+    const edits = this.#byName.getOrInsertComputed(kind, () => new Map());
     let edit = edits.get(name);
     if (edit === undefined) {
       const stored = this.stored.row(kind, name)?.value ?? null;

@@ -3,14 +3,14 @@ import { ClientRows } from '../../apply/tables/client-rows.ts';
 import { networkNameOf } from '../../commands/client.ts';
 import { type Grant, isSameGrant } from '../../commands/grant.ts';
 import type { Version } from '../../commands/version.ts';
+import { type AccessPrior, EarlierAccess } from '../access/earlier-access.ts';
 import { nextGrant } from '../commands/host-model.ts';
 import { PROFILE_KEY, profilePathOf } from '../commands/profile.ts';
 import type { HostRecord } from '../commands/registry.ts';
-import { type AccessPrior, EarlierAccess } from '../registry/earlier-access.ts';
 import { RegistryView } from '../registry/registry-view.ts';
 
 /**
- * Finds hosts to which an undo would expose data, in ways that the rows of mappings and rules don't show. Since the
+ * Finds ranges and hosts to which an undo would expose data, in ways that the rows of mappings and rules don't show. Since the
  * undone version, a host may have been added, or removed and added again, which gives it a new id. It may also have
  * received a new tenant, a new network, or another grant for its next address.
  */
@@ -18,6 +18,7 @@ export class HostExposure {
   readonly #rows: ClientRows;
   readonly #registry: RegistryView;
   readonly #changed: Database.Statement<[version: number], [name: string, host: string]>;
+  readonly #rangesSince: Database.Statement<{ version: number }, [range: string, grant: string]>;
   readonly #priors: Database.Statement<{ version: number }, AccessPrior>;
 
   constructor(db: Database.Database) {
@@ -26,6 +27,15 @@ export class HostExposure {
     this.#changed = db
       .prepare<[number], [string, string]>(
         "SELECT name, value FROM registry WHERE kind = 'host' AND version > ? ORDER BY name",
+      )
+      .raw();
+    // The clients of a removed range fall back to a range with a shorter prefix, which may be old. So after the removal
+    // of any range, all ranges are treated as new.
+    this.#rangesSince = db
+      .prepare<{ version: number }, [string, string]>(
+        `SELECT name, value FROM registry WHERE kind = 'range' AND (version > :version OR EXISTS (
+           SELECT 1 FROM undo JOIN main.kept ON kept.version = undo.version AND kind = 'range' AND removed = 1
+           WHERE undo.version > :version)) ORDER BY name`,
       )
       .raw();
     // The values right after the version: the old values of each name's first later change. If that change removed
@@ -43,6 +53,13 @@ export class HostExposure {
       .raw();
   }
 
+  /** Returns the first range that is newer than the version and whose grant `shows` the restored data, or null. */
+  findRange(version: Version, shows: (grant: Grant) => boolean): string | null {
+    for (const [range, text] of this.#rangesSince.iterate({ version }))
+      if (shows(JSON.parse(text))) return range;
+    return null;
+  }
+
   /**
    * Returns the first host to which the undo would expose data; null if there is none. `shows` tests whether a grant
    * shows the restored data. Only hosts that changed after the version are considered, in three cases:
@@ -51,7 +68,7 @@ export class HostExposure {
    * - Its next address in some network could read the data, and that network or its grant there is new.
    * - The host has received a profile that contains the data.
    */
-  findReader(version: Version, shows: (grant: Grant) => boolean): string | null {
+  findHost(version: Version, shows: (grant: Grant) => boolean): string | null {
     const present = new EarlierAccess(this.#rows, this.#registry);
     let earlier: EarlierAccess | undefined;
     for (const [name, text] of this.#changed.all(version)) {

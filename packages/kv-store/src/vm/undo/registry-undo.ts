@@ -7,9 +7,9 @@ import type { Version } from '../../commands/version.ts';
 import { hostNamedBy } from '../commands/host-model.ts';
 import { profilePathOf } from '../commands/profile.ts';
 import { type HostConflict, type HostRecord, RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
-import type { HostEdits } from '../registry/host-edits.ts';
-import { needsAdmin } from '../registry/identity-guard.ts';
-import { changedRecordsOf, findMissingProfile } from '../registry/profile-plan.ts';
+import type { HostEdits } from '../hosts/host-edits.ts';
+import { needsAdmin } from '../hosts/identity-guard.ts';
+import { changedRecordsOf, findMissingProfile } from '../profiles/profile-plan.ts';
 import { RegistryView } from '../registry/registry-view.ts';
 
 /**

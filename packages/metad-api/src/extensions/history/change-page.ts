@@ -168,12 +168,12 @@ function* dropKnownResults(
   meter: StepMeter,
 ): Steps<void> {
   for (const { version } of page.changes) {
-    for (const [kind, path, before, mark] of view.effects().listed(version) ?? []) {
+    for (const [kind, path, before, mark] of view.versions().listed(version) ?? []) {
       const key = keyOf(kind, path);
       const edit = newest.get(key);
       if (meter.shouldYieldAfter(edit ? costOf(edit.change) : 1, before?.length)) yield;
       if (edit?.version !== version) continue;
-      const isStored = view.effects().lastWriteOf(kind, path) === version;
+      const isStored = view.lastWriteOf(kind, path) === version;
       if (!isStored && mark !== REMOVED) continue;
       edit.successor = isStored ? 'none' : 'removed';
       newest.delete(key);
@@ -188,7 +188,7 @@ export function* mayConcern(
   scope: RequestedScope,
   meter: StepMeter,
 ): Steps<boolean> {
-  const [names, kept] = [view.effects().names(version), view.kept()];
+  const [names, kept] = [view.versions().names(version), view.kept()];
   if (names === null && (!isUndoable || scope.branches.some((path) => kept.hasAt(version, 'data', path))))
     return true;
   for (const [kind, path] of names ?? kept.names(version, scope.prefixes)) {

@@ -45,7 +45,7 @@ export function noLongerKept(version: Version, oldest: Version): Problem {
 
 /** The history after a version, oldest first. */
 export function* entriesAfter(view: StateView, from: Version): Generator<HistoryEntry, void, undefined> {
-  for (let at = view.effects().after(from); at !== null; at = view.effects().after(at))
+  for (let at = view.versions().after(from); at !== null; at = view.versions().after(at))
     yield* view.history({ before: at, limit: 1 });
 }
 

@@ -1,6 +1,12 @@
 import type { Operations } from '@metad/kv-store';
-import { type AccessChange, type Grant, type StateView, segmentsOf } from '@metad/kv-store/internal';
-import { PROFILES, profilePathOf, type RecordPage, type RegistryView } from '@metad/kv-store/internal/vm';
+import { type Grant, type StateView, segmentsOf } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  PROFILES,
+  profilePathOf,
+  type RecordPage,
+  type RegistryView,
+} from '@metad/kv-store/internal/vm';
 import { quote } from '../../core/render/quote.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';

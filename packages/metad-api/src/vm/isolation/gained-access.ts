@@ -1,5 +1,6 @@
-import { type AccessChange, type Grant, networkNameOf } from '@metad/kv-store/internal';
+import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import { FORBID } from '@metad/kv-store/internal/portable';
+import type { AccessChange } from '@metad/kv-store/internal/vm';
 import { nextGrant } from '@metad/kv-store/internal/vm/host-model';
 import { allowedPaths, hostsShown } from './host-visibility.ts';
 import type { Reader } from './wide-readers.ts';

@@ -1,6 +1,6 @@
-import type { Grant, HostAccess } from '@metad/kv-store/internal';
+import type { Grant } from '@metad/kv-store/internal';
 import { ALLOW, mappedPaths, segmentsOf } from '@metad/kv-store/internal/portable';
-import { dataPathOf } from '@metad/kv-store/internal/vm';
+import { dataPathOf, type HostAccess } from '@metad/kv-store/internal/vm';
 import { Access } from '../../core/view/access.ts';
 
 // The basis of the isolation warnings: which hosts' data (`/nodes/NAME`) a grant shows, and which machines are foreign

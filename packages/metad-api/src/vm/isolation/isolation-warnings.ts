@@ -1,6 +1,6 @@
 import type { Operations } from '@metad/kv-store';
-import type { AccessChange, StateView } from '@metad/kv-store/internal';
-import { dataPathOf, replacesData } from '@metad/kv-store/internal/vm';
+import type { StateView } from '@metad/kv-store/internal';
+import { type AccessChange, dataPathOf, replacesData } from '@metad/kv-store/internal/vm';
 import { hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import { quote } from '../../core/render/quote.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';

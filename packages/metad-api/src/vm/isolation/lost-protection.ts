@@ -1,13 +1,6 @@
-import {
-  type AccessChange,
-  type Grant,
-  type HostAccess,
-  isAtOrBelow,
-  networkNameOf,
-  type StateView,
-} from '@metad/kv-store/internal';
+import { type Grant, isAtOrBelow, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { ALLOW, FORBID, isSameGrant, mappedPaths, NO_GRANT } from '@metad/kv-store/internal/portable';
-import { profilePathOf } from '@metad/kv-store/internal/vm';
+import { type AccessChange, type HostAccess, profilePathOf } from '@metad/kv-store/internal/vm';
 import { dataPathOf, hostShownBy, nextGrant } from '@metad/kv-store/internal/vm/host-model';
 import { quote } from '../../core/render/quote.ts';
 import { parseNetwork, readNetwork } from '../networks/networks.ts';

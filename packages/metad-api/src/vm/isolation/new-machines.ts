@@ -1,4 +1,4 @@
-import type { AccessChange } from '@metad/kv-store/internal';
+import type { AccessChange } from '@metad/kv-store/internal/vm';
 import { dataPathOf } from '@metad/kv-store/internal/vm/host-model';
 import { quote } from '../../core/render/quote.ts';
 import type { StateAfterWrite } from './state-after-write.ts';

@@ -1,12 +1,6 @@
-import {
-  type AccessChange,
-  type Grant,
-  type HostAccess,
-  isMacClient,
-  networkNameOf,
-  type StateView,
-} from '@metad/kv-store/internal';
+import { type Grant, isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/portable';
+import type { AccessChange, HostAccess } from '@metad/kv-store/internal/vm';
 import { hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../core/http/client-name.ts';

@@ -46,7 +46,7 @@ export function machinesBefore(
   view: StateView,
   version: Version,
 ): ReadonlyMap<string, { readonly machine: string; readonly isRegistered: boolean }> | null {
-  const priors = view.effects().listed(version);
+  const priors = view.versions().listed(version);
   if (priors === null) return null;
   const machines = new Map<string, { readonly machine: string; readonly isRegistered: boolean }>();
   for (const [kind, name, before] of priors) {

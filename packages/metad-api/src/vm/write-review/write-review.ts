@@ -1,5 +1,5 @@
-import { type AccessChange, isUndo } from '@metad/kv-store/internal';
-import { namesProfile } from '@metad/kv-store/internal/vm';
+import { isUndo } from '@metad/kv-store/internal';
+import { type AccessChange, namesProfile } from '@metad/kv-store/internal/vm';
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';

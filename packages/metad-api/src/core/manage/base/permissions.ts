@@ -149,7 +149,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   // This version does not exist yet, but an admin could create it before the undo is applied.
   if (version > view.version())
     return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS) ?? NOT_YET;
-  for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
+  for (const { kind, path: name, before } of entry?.changes ?? view.effects().keptRecords(version)) {
     if (isRecordKind(kind) && findFirstLack(identity, needsOfUndo(view, { kind, name, before })) !== null)
       return CHANGED_MORE;
   }

@@ -1,5 +1,5 @@
 import type { Operations, Precondition, WriteCommand } from '@metad/kv-store';
-import type { AccessChange } from '@metad/kv-store/internal';
+import type { AccessChange } from '@metad/kv-store/internal/vm';
 import type { Identity } from '../../credentials/credential.ts';
 import type { Warning } from '../../http/warning-list.ts';
 import type { Document } from '../../render/document.ts';

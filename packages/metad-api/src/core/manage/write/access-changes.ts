@@ -1,5 +1,6 @@
 import type { Operations, Version } from '@metad/kv-store';
-import type { AccessChange, StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
+import type { AccessChange } from '@metad/kv-store/internal/vm';
 import { inTurns } from '../../scheduler.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
@@ -33,10 +34,10 @@ export async function readAccessChanges(
 }
 
 function* collect(view: StateView, { version, author, operations }: Written): Steps<AccessChange[]> {
-  const [effects, meter] = [view.effects(), new StepMeter()];
+  const meter = new StepMeter();
   const changes: AccessChange[] = [];
-  if (effects.author(version) !== author) return changes;
-  for (const change of effects.accessChangesBy(operations, version)) {
+  if (view.versions().author(version) !== author) return changes;
+  for (const change of view.effects().accessChangesBy(operations, version)) {
     if (change !== undefined) changes.push(change);
     if (meter.shouldYieldAfter(CHANGE_COST)) yield;
   }

@@ -1,5 +1,6 @@
 import type { Obstacle, Precondition, Version } from '@metad/kv-store';
-import { dataPathOfCondition, isUndo } from '@metad/kv-store/internal';
+import { isUndo } from '@metad/kv-store/internal';
+import { dataPathOfCondition } from '@metad/kv-store/internal/vm';
 import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';

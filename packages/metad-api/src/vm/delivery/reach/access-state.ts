@@ -1,7 +1,8 @@
 import type { Setting } from '@metad/kv-store';
-import type { AccessChange, Grant, Preview, StateView } from '@metad/kv-store/internal';
+import type { Grant, Preview, StateView } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/portable';
 import {
+  type AccessChange,
   fileOwnerOf,
   fileOwnersOf,
   type HostRecord,

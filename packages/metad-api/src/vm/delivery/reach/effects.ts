@@ -1,5 +1,6 @@
-import { type AccessChange, type Grant, type HostAccess, type Preview, ROOT } from '@metad/kv-store/internal';
+import { type Grant, type Preview, ROOT } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/portable';
+import type { AccessChange, HostAccess } from '@metad/kv-store/internal/vm';
 import type { AccessEffect, ValueList } from '../../../client/dry-runs.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';

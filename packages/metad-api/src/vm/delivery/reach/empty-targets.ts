@@ -1,11 +1,6 @@
-import {
-  type AccessChange,
-  type Grant,
-  type HostAccess,
-  isAtOrBelow,
-  type Preview,
-} from '@metad/kv-store/internal';
+import { type Grant, isAtOrBelow, type Preview } from '@metad/kv-store/internal';
 import { mappedPaths } from '@metad/kv-store/internal/portable';
+import type { AccessChange, HostAccess } from '@metad/kv-store/internal/vm';
 import { dataPathOf, hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { LeafReader } from '../../../core/view/leaf-reader.ts';

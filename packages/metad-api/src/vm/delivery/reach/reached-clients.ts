@@ -1,13 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  type AccessChange,
-  type Grant,
-  isMacClient,
-  networkNameOf,
-  type Preview,
-} from '@metad/kv-store/internal';
+import { type Grant, isMacClient, networkNameOf, type Preview } from '@metad/kv-store/internal';
 import { isSameGrant } from '@metad/kv-store/internal/portable';
-import { fileOwnerOf, profileNameOf, type RecordPage } from '@metad/kv-store/internal/vm';
+import { type AccessChange, fileOwnerOf, profileNameOf, type RecordPage } from '@metad/kv-store/internal/vm';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { Candidates } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';

@@ -1,15 +1,7 @@
 import type { AccessMode } from '@metad/kv-store';
-import {
-  type ClientKind,
-  canonicalPath,
-  type Grant,
-  isAtOrBelow,
-  parentOf,
-  ROOT,
-  targetsOf,
-} from '@metad/kv-store/internal';
+import { canonicalPath, type Grant, isAtOrBelow, parentOf, ROOT, targetsOf } from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/portable';
-import { type HostRecord, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
+import { type ClientKind, type HostRecord, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';

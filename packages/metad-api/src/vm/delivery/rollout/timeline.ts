@@ -50,7 +50,7 @@ export class Timeline {
     for (
       let version: Version | null = this.version;
       version !== null;
-      version = view.effects().after(version)
+      version = view.versions().after(version)
     ) {
       const priors = yield* readPriors(this.#scan, version, capacity);
       const isByVersion = version === this.version;
@@ -117,14 +117,14 @@ function* readPriors(
   }
   // The history lists the old values of a small version. A mark means that there was a value, even if it was erased.
   const listed = view
-    .effects()
+    .versions()
     .listed(version)
     ?.map(([kind, name, before, mark]): Prior => [kind, name, before ?? (mark ? '' : null)]);
   if (listed !== undefined) return (yield* addIfFits(listed)) ? priors : null;
   for (const kind of KINDS) {
     const limit = kind === 'file' ? PAGE_ROWS.file : PAGE_ROWS.others;
     for (let after: string | undefined = ''; after !== undefined;) {
-      const page: readonly Prior[] | null = view.effects().keptPage(version, kind, { after, limit });
+      const page: readonly Prior[] | null = view.versions().keptPage(version, kind, { after, limit });
       if (page === null || !(yield* addIfFits(page))) return null;
       after = page[limit - 1]?.[1];
     }

@@ -269,7 +269,7 @@ function findMissing({ view, version: newest }: Scan, { version, path }: Rollout
   if (version > newest)
     return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };
   if (path !== null) return findSkipped(view, versionOf(version));
-  if (view.effects().author(versionOf(version)) !== undefined) return null;
+  if (view.versions().author(versionOf(version)) !== undefined) return null;
   return {
     reason: 'noLongerKept',
     message: `the history has no version ${version}, so its changes are not known; specify the path that you wait for`,

@@ -109,7 +109,7 @@ export function editsOf(view: StateView, operation: Operations[number]): Edit[] 
   if (operation.type === 'undo') {
     const { version } = operation;
     const entry = view.history({ before: version, limit: 1 }).find((one) => one.version === version);
-    return [...(entry?.changes ?? view.kept().records(version))].flatMap(({ kind, path, before }) =>
+    return [...(entry?.changes ?? view.effects().keptRecords(version))].flatMap(({ kind, path, before }) =>
       isRecordKind(kind) ? [[kind, path, before] as const] : [],
     );
   }

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { Step } from '../../apply/boundary/vm-features.ts';
 import type { Recording } from '../../apply/history/prior-values.ts';
 import type { ChangedRows } from '../../apply/tables/change.ts';
 import type { ClientRows } from '../../apply/tables/client-rows.ts';
@@ -7,10 +8,11 @@ import { TENANT_DATA_LEVEL } from '../../commands/feature-level.ts';
 import { NO_GRANT } from '../../commands/grant.ts';
 import type { Version } from '../../commands/version.ts';
 import { inHostOrder } from '../commands/host-addresses.ts';
+import { hostNamedBy } from '../commands/host-model.ts';
 import { fileOwnerOf, PROFILES, profileNameOf } from '../commands/profile.ts';
 import { type Binding, type HostRecord, MAX_HOST_ADDRESSES } from '../commands/registry.ts';
-import type { RecordEdits } from './record-edits.ts';
-import { type IndexKind, indexName, mayHaveProfiles } from './registry-view.ts';
+import type { RecordEdits } from '../registry/record-edits.ts';
+import { type IndexKind, indexName, mayHaveProfiles } from '../registry/registry-view.ts';
 import { noteLeftData } from './tenant-data.ts';
 
 /**
@@ -27,6 +29,7 @@ export class HostEdits {
   /** The clients whose owner was set by a host command, regardless of their mappings. */
   readonly decidedClients = new Set<string>();
   readonly #version: Version;
+  /** The source of new ids. It is equal on all nodes, and different for every entry. */
   readonly #idSeed: string;
   readonly #featureLevel: number;
   /**
@@ -36,17 +39,12 @@ export class HostEdits {
   isUndoing = false;
   #idCount = 0;
 
-  /** `idSeed` is the source of new ids. It must be equal on all nodes, and different for every entry. */
-  constructor(
-    records: RecordEdits,
-    rows: ClientRows,
-    at: { readonly version: Version; readonly idSeed: string; readonly featureLevel: number },
-  ) {
+  constructor(records: RecordEdits, rows: ClientRows, { version, time, before }: Step) {
     this.records = records;
     this.rows = rows;
-    this.#version = at.version;
-    this.#idSeed = at.idSeed;
-    this.#featureLevel = at.featureLevel;
+    this.#version = version;
+    this.#idSeed = `${before.digest.toString('hex')} ${time}`;
+    this.#featureLevel = before.featureLevel;
     records.discard();
   }
 
@@ -124,7 +122,7 @@ export class HostEdits {
       if (this.#staysRegistered(client)) continue;
       const binding = this.binding(client);
       const owner = binding && this.host(binding.host);
-      const mapped = this.rows.hostByNodeKey(client);
+      const mapped = this.#hostByNodeKey(client);
       if (binding !== null && owner !== null) {
         if (mapped?.host === binding.host) continue;
         this.#setWithoutHistory(binding.host, {
@@ -225,7 +223,7 @@ export class HostEdits {
     const host = name === undefined ? null : this.host(name);
     if (name === undefined || !host?.isRegistered) return false;
     if (this.isUndoing || this.decidedClients.has(client)) return true;
-    const mapped = this.rows.hostByNodeKey(client);
+    const mapped = this.#hostByNodeKey(client);
     const isReassigned = mapped?.since === this.#version && mapped.host !== name;
     if (!isReassigned && (this.rows.has(client) || this.records.stored.row('empty', client))) return true;
     const addresses = host.addresses.filter((one) => one !== client);
@@ -253,6 +251,16 @@ export class HostEdits {
     if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
     this.#setWithoutHistory(name, { ...host, addresses: inHostOrder([...host.addresses, client]) });
     return true;
+  }
+
+  /**
+   * The host NAME if the client's key `node` points to `/nodes/NAME`, and the version that set the key. Null otherwise,
+   * and outside the default network.
+   */
+  #hostByNodeKey(client: string): { readonly host: string; readonly since: Version } | null {
+    const row = client.includes('@') ? undefined : this.rows.key(client, '/node');
+    const host = row && hostNamedBy(row.value);
+    return row && host ? { host, since: row.version } : null;
   }
 
   /** Sets or removes a host's record without history, because the change follows from the mappings. */

@@ -4,7 +4,7 @@ import { ALLOW } from '../../commands/grant.ts';
 import { dataPathOf, defaultGrant } from '../commands/host-model.ts';
 import { MAX_HOST_PROFILES } from '../commands/profile.ts';
 import type { EnrollHost, HostRecord, PutHost } from '../commands/registry.ts';
-import { indexName, lowerAscii, type RegistryView } from './registry-view.ts';
+import { indexName, lowerAscii, type RegistryView } from '../registry/registry-view.ts';
 import { findRegisteredForOtherTenant } from './tenant-boundary.ts';
 
 // Enrollment creates the host of a VM that requests boot files. The state machine makes the decision, so that the limit

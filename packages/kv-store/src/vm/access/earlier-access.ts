@@ -5,7 +5,7 @@ import type { ChangeKind } from '../../commands/command.ts';
 import type { Grant } from '../../commands/grant.ts';
 import type { HostGrants } from '../commands/host-model.ts';
 import type { HostRecord } from '../commands/registry.ts';
-import type { RegistryView } from './registry-view.ts';
+import type { RegistryView } from '../registry/registry-view.ts';
 
 /**
  * The old value of a row that decides access: any row except data and boot files. `before` is null if there was no row.

@@ -1,14 +1,10 @@
-import type { SettingsTable } from '../../apply/settings/settings-table.ts';
-import { type ContentCommand, isUndo, type Operations, type WriteCommand } from '../../commands/command.ts';
-import { HOSTS_LEVEL } from '../../commands/feature-level.ts';
+import type { ContentCommand, Operations } from '../../commands/command.ts';
 import type { Grant } from '../../commands/grant.ts';
 import { defaultGrant } from '../commands/host-model.ts';
 import type { PutHost } from '../commands/registry.ts';
-import type { HostEdits } from './host-edits.ts';
-import { HostPlan } from './host-plan.ts';
-import { sortedGrant, withParts } from './next-grants.ts';
-import type { RecordEdits } from './record-edits.ts';
-import { mapsSeed } from './registry-view.ts';
+import { sortedGrant, withParts } from '../hosts/next-grants.ts';
+import type { RecordEdits } from '../registry/record-edits.ts';
+import { mapsSeed } from '../registry/registry-view.ts';
 
 /*
  * A registration is a write that only adds new hosts (records of VMs), with any data. It is planned like any other
@@ -32,42 +28,12 @@ export interface Registration {
   readonly records: ReturnType<RecordEdits['changed']>;
 }
 
-/** The state against which a write is planned, as CommandApplier provides it. */
-interface PlanningState {
-  readonly featureLevel: number;
-  readonly settings: SettingsTable;
-  /** Whether the idempotency key or a precondition keeps the write from being applied. */
-  readonly isRefused: () => boolean;
-  /** False if the write is strict, and would be refused or would replace a value above its leaves. */
-  readonly fitsData: (operations: readonly ContentCommand[]) => boolean;
-  /** Starts the edits of the write's version. */
-  readonly editHosts: () => HostEdits;
-}
-
-/** Plans a write that would be applied as a registration. Returns null for any other write. Changes no row. */
-export function planRegistration(write: WriteCommand, state: PlanningState): Registration | null {
-  const { operations } = write;
-  const hosts = hostsToRegister(operations);
-  if (hosts === null || isUndo(operations) || state.featureLevel < HOSTS_LEVEL || state.isRefused())
-    return null;
-  const edits = state.editHosts();
-  const commands = new HostPlan(edits, state.settings, state.featureLevel).expand(operations, write);
-  if ('cause' in commands || !areNew(hosts, edits.records) || !state.fitsData(operations)) return null;
-  return { hosts, commands, records: edits.records.changed() };
-}
-
-/** Whether a write is a registration. Call it only after HostPlan has filled `records`: see `areNew`. */
-export function isRegistration(operations: Operations, records: RecordEdits): boolean {
-  const hosts = hostsToRegister(operations);
-  return hosts !== null && areNew(hosts, records);
-}
-
 /**
- * Call this only after the write was planned. The history lists records in the order of their first use, and this check
- * reads records, so an earlier call would change that order.
+ * Whether a write is a registration. Call this only after `HostPlan` has filled `records`. The history lists records in
+ * the order of their first use, and this check reads records, so an earlier call would change that order.
  */
-function areNew(hosts: readonly PutHost[], records: RecordEdits): boolean {
-  return hosts.every(({ name }) => !records.wasStored('host', name));
+export function isRegistration(operations: Operations, records: RecordEdits): boolean {
+  return hostsToRegister(operations)?.every(({ name }) => !records.wasStored('host', name)) ?? false;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { RowInserter } from '../../apply/checksums/row-inserter.ts';
 import type { Report, ReportCommand } from '../commands/registry.ts';
-import { RegistryView } from './registry-view.ts';
+import { RegistryView } from '../registry/registry-view.ts';
 
 /**
  * The writing side of the reports that guests post after their boot, such as their SSH host keys. Each host has at most

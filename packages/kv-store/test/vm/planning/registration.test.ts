@@ -10,6 +10,7 @@ import type { Leaf } from '../../../src/commands/state-content.ts';
 import { StateMachine } from '../../../src/state/state-machine.ts';
 import { StateView } from '../../../src/state/state-view.ts';
 import { CLIENT_MODE_SETTING, type PutHost } from '../../../src/vm/commands/registry.ts';
+import { VmApplier } from '../../../src/vm/vm-applier.ts';
 import { applyCommands, temporaryDirectory } from '../../support/fixtures.ts';
 
 /** These change nothing, but a write with them is no registration, and fills no empty branch. */
@@ -128,7 +129,7 @@ test.for([3, 4])(
       for (const { operations, undoBytes, isByAdmin } of steps) {
         const quick = { ...writeOf(operations), time: 1, undoBytes, ...(isByAdmin && { isByAdmin }) };
         const full = { ...quick, operations: [...operations, ...NO_SHORTCUT] };
-        const commands = new CommandApplier(db, limits);
+        const commands = new CommandApplier(db, limits, new VmApplier(db, limits.large));
         expect(tryOut(db, commands, quick)).toBe(tryOut(db, commands, full));
 
         const [planned, tried] = [state.previewHere(quick), state.previewHere(full)];
@@ -198,7 +199,10 @@ test.for<Partial<PutHost>>([
   const db = new Database(file);
   const [quick, full] = [[], NO_SHORTCUT].map((more) => {
     const write = writeOf([{ ...put, name: 'b', ...parts }, ...more]);
-    return [tryOut(db, new CommandApplier(db, STATE_LIMITS), write), state.previewHere(write)];
+    return [
+      tryOut(db, new CommandApplier(db, STATE_LIMITS, new VmApplier(db, STATE_LIMITS.large)), write),
+      state.previewHere(write),
+    ];
   });
   db.close();
   state.close();

@@ -1,19 +1,24 @@
 import type Database from 'better-sqlite3';
-import { asideTables } from '../apply/history/aside-tables.ts';
-import { decodeNames, decodeValues, type PriorValue } from '../apply/history/history-changes.ts';
-import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
-import { ClientRows } from '../apply/tables/client-rows.ts';
-import { clientAt, networkNameOf } from '../commands/client.ts';
-import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
-import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
-import type { Grant } from '../commands/grant.ts';
-import { rangeBelow, segmentsOf } from '../commands/path.ts';
-import type { Version } from '../commands/version.ts';
-import { type HostGrants, hostNamedBy, hostShownBy } from '../vm/commands/host-model.ts';
-import { dataPathOf, type HostRecord, type PutHost } from '../vm/commands/registry.ts';
-import { type AccessPrior, EarlierAccess } from '../vm/registry/earlier-access.ts';
-import { firstGrantOf, hostsToRegister } from '../vm/registry/registration.ts';
-import { RegistryView } from '../vm/registry/registry-view.ts';
+import type { PriorValue } from '../../apply/history/history-changes.ts';
+import { ClientRows } from '../../apply/tables/client-rows.ts';
+import { clientAt, networkNameOf } from '../../commands/client.ts';
+import { isUndo, type Operations } from '../../commands/command.ts';
+import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
+import type { Grant } from '../../commands/grant.ts';
+import { rangeBelow, segmentsOf } from '../../commands/path.ts';
+import type { Version } from '../../commands/version.ts';
+import type { VersionRows } from '../../state/version-rows.ts';
+import { type HostGrants, hostNamedBy, hostShownBy } from '../commands/host-model.ts';
+import {
+  dataPathOf,
+  type HostRecord,
+  type PutHost,
+  RECORD_KINDS,
+  type RecordKind,
+} from '../commands/registry.ts';
+import { firstGrantOf, hostsToRegister } from '../planning/registration.ts';
+import { RegistryView } from '../registry/registry-view.ts';
+import { type AccessPrior, EarlierAccess } from './earlier-access.ts';
 
 /** Everything that decides what the guests of a host see, and who they are. */
 export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant' | 'networks' | 'profiles'> {
@@ -47,31 +52,27 @@ export type AccessChange =
 /** A host that a version removed. If only a removed key `node` led to its data, its id and tenant are empty. */
 export type EndedHost = readonly [name: string, host: Pick<HostRecord, 'id' | 'networks' | 'tenant'>];
 
+interface KeptRecord {
+  readonly kind: RecordKind;
+  readonly path: string;
+  readonly before: string | null;
+}
+
 /**
- * Reads what a version has changed, in particular who gained which access, from its old values and the current rows.
+ * Reads which records a version has changed, and who gained which access, from its old values and the current rows.
  * The manage API uses it inside a preview, and after a real write. Must run inside a transaction.
  */
 export class VersionEffects {
-  readonly #db: Database.Database;
+  readonly #versions: VersionRows;
   readonly #rows: ClientRows;
   readonly #registry: RegistryView;
   readonly #statements: ReturnType<typeof prepareStatements>;
 
-  constructor(db: Database.Database) {
-    this.#db = db;
+  constructor(db: Database.Database, versions: VersionRows) {
+    this.#versions = versions;
     this.#rows = new ClientRows(db);
     this.#registry = new RegistryView(db);
     this.#statements = prepareStatements(db);
-  }
-
-  /** The author of a version; undefined if the history does not have the version. */
-  author(version: Version): string | undefined {
-    return this.#statements.author.get(version);
-  }
-
-  /** The next version in the history. A restore skips many numbers. */
-  after(version: Version): Version | null {
-    return this.#statements.after.get(version) ?? null;
   }
 
   grant(client: string): Grant {
@@ -93,23 +94,9 @@ export class VersionEffects {
     return this.#statements.narrow.get(client) !== undefined;
   }
 
-  /** The old values that the history lists for a version; null if it has only their names, or nothing. */
-  listed(version: Version): readonly PriorValue[] | null {
-    const text = this.#statements.changes.get(version);
-    return text == null ? null : decodeValues(text);
-  }
-
-  /** The names that the history lists for a version; null if there were too many to record. */
-  names(version: Version): ReturnType<typeof decodeNames> | null {
-    const text = this.#statements.changes.get(version);
-    return text == null ? null : decodeNames(text);
-  }
-
-  /** The last version that has written a value, a client's rules or a record. Undefined if there is no such row. */
-  lastWriteOf(kind: ChangeKind, name: string): Version | undefined {
-    return kind === 'data' || kind === 'mapping' || kind === 'rules'
-      ? this.#statements.lastWrite[kind].get(name)
-      : this.#registry.row(kind, name)?.touched;
+  /** The records that the version changed, from the values kept for its undo. Only hosts and profiles have their text. */
+  keptRecords(version: Version): KeptRecord[] {
+    return RECORD_KINDS.flatMap((kind) => this.#statements.keptRecords.all(version, kind));
   }
 
   /** The old values that are kept for an undo, data and files last. Does not include the values of a very large deletion. */
@@ -118,23 +105,9 @@ export class VersionEffects {
     for (const kind of ['profile', 'file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
   }
 
-  /**
-   * A page of the kept old values of one kind. Values of the data are replaced by ''. Null if the table `kept` does not
-   * have all of the version's old values.
-   */
-  keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
-    if (this.#statements.isUndoable.get(version) !== 1 || this.hasTables(version)) return null;
-    return this.#statements.keptPage.all(version, kind, page.after, page.limit);
-  }
-
   /** The current mappings, rules and records, with these old values put back. */
   earlier(priors: Iterable<AccessPrior>): EarlierAccess {
     return new EarlierAccess(this.#rows, this.#registry, priors);
-  }
-
-  /** Whether the version was a very large deletion, whose old values are in aside tables. */
-  hasTables(version: Version): boolean {
-    return asideTables(this.#db, version).length > 0;
   }
 
   /**
@@ -206,7 +179,7 @@ export class VersionEffects {
    * changed too. Otherwise it is reported as a change of the client.
    */
   *accessChanges(version: Version, undone: Version | null): Generator<AccessChange | undefined> {
-    const listed = this.listed(version);
+    const listed = this.#versions.listed(version);
     if (undone !== null) yield* this.#restored(listed, version, undone);
     if (listed === null && this.#statements.hasKept.get(version) === undefined) {
       yield { type: 'unknown' };
@@ -322,21 +295,7 @@ const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
 
 function prepareStatements(db: Database.Database) {
   const kept = 'SELECT kind, name, before FROM kept WHERE version = ? AND kind';
-  const versionIn = (table: string, key: string) =>
-    db.prepare<[name: string], Version>(`SELECT version FROM ${table} WHERE ${key} = ?`).pluck();
   return {
-    lastWrite: {
-      data: versionIn('data', 'path'),
-      mapping: versionIn('mapping', 'path'),
-      rules: versionIn('rules', 'host'),
-    },
-    author: db.prepare<[version: number], string>('SELECT author FROM history WHERE version = ?').pluck(),
-    after: db
-      .prepare<[version: number], Version | null>('SELECT min(version) FROM history WHERE version > ?')
-      .pluck(),
-    changes: db
-      .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
-      .pluck(),
     isListed: db
       .prepare<[version: number], 0 | 1 | null>(
         "SELECT json_array_length(changes, '$[0]') > 2 FROM history WHERE version = ?",
@@ -349,15 +308,9 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     keptOf: db.prepare<[version: number, kind: string], AccessPrior>(`${kept} = ?`).raw(),
-    isUndoable: db
-      .prepare<[version: number], 0 | 1>(`SELECT ${IS_UNDOABLE} FROM undo WHERE version = ?`)
-      .pluck(),
-    keptPage: db
-      .prepare<[version: number, kind: string, after: string, limit: number], AccessPrior>(
-        `SELECT kind, name, iif(kind = 'data' AND before IS NOT NULL, '', before) FROM kept
-         WHERE version = ? AND kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
-      )
-      .raw(),
+    keptRecords: db.prepare<[version: number, kind: RecordKind], KeptRecord>(
+      "SELECT kind, name AS path, iif(kind IN ('host', 'profile'), before, NULL) AS before FROM kept WHERE version = ? AND kind = ?",
+    ),
     lastKept: db
       .prepare<[after: number, limit: number], number | null>(
         'SELECT max(version) FROM (SELECT version FROM undo WHERE version > ? ORDER BY version LIMIT CAST(? AS INTEGER))',

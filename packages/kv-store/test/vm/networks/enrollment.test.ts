@@ -12,7 +12,7 @@ import type { Version } from '../../../src/commands/version.ts';
 import { restoreBackup } from '../../../src/restore.ts';
 import type { StateView } from '../../../src/state/state-view.ts';
 import type { EnrollHost, PutHost } from '../../../src/vm/commands/registry.ts';
-import { findEnrollmentObstacle } from '../../../src/vm/registry/enrollment.ts';
+import { findEnrollmentObstacle } from '../../../src/vm/networks/enrollment.ts';
 import {
   applyCommands,
   lookInto,

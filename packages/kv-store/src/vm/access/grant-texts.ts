@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import type { AccessMode } from '../commands/state-content.ts';
+import type { AccessMode } from '../../commands/state-content.ts';
 
 /** `address`: the clients that belong to a host. `unnamed`: the clients that have a mapping or rules, and no host. */
 export type ClientKind = 'address' | 'unnamed';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { HOLD_LEVEL, NETWORK_MERGE_LEVEL } from '../../../src/commands/feature-level.ts';
-import { networkRecord } from '../../../src/vm/registry/network-record.ts';
+import { networkRecord } from '../../../src/vm/networks/network-record.ts';
 
 const FIVE = '"proxies":[],"maxLag":null,"session":null,"neutron":false,"reports":false';
 

@@ -4,10 +4,10 @@ import type { Grant } from '../../commands/grant.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
 import { PROFILE_KEY } from '../commands/profile.ts';
 import type { HostConflict, HostRecord, ProfileRecord } from '../commands/registry.ts';
-import { profilesOfNetwork } from './enrollment.ts';
-import type { HostEdits } from './host-edits.ts';
-import type { PlannedGrants } from './planned-grants.ts';
-import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
+import type { HostEdits } from '../hosts/host-edits.ts';
+import type { PlannedGrants } from '../hosts/planned-grants.ts';
+import { profilesOfNetwork } from '../networks/enrollment.ts';
+import { mayHaveProfiles, type RegistryView } from '../registry/registry-view.ts';
 
 // Each profile of a host or a network must exist. And a host reads the data of its profiles at the mapping key `profile`, so no
 // write may give a host both profiles and a stored key of that name. Both rules are checked at the end of a write, so

@@ -1,6 +1,6 @@
 import { networkNameOf } from '../../commands/client.ts';
 import type { HostRecord } from '../commands/registry.ts';
-import type { RegistryView } from './registry-view.ts';
+import type { RegistryView } from '../registry/registry-view.ts';
 
 // A VM that has a host of one tenant must not be enrolled for another tenant, whichever network its gateway reports.
 // Nodes apply a stricter rule before they propose an enrollment: see metad-api's tenant-rule.ts. This check must not change,

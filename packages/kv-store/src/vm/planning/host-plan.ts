@@ -24,14 +24,19 @@ import {
   type RegistryCommand,
   SESSION_STAMP_SETTING,
 } from '../commands/registry.ts';
-import { enrolledNameOf, enrolledParts, findEnrollmentObstacle, hostsWithUuid } from './enrollment.ts';
-import type { HostEdits } from './host-edits.ts';
-import { findGuardedHost, needsAdmin } from './identity-guard.ts';
-import { networkRecord } from './network-record.ts';
-import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.ts';
-import { PlannedGrants } from './planned-grants.ts';
-import { findProfileConflict } from './profile-plan.ts';
-import { findTenantConflict } from './tenant-data.ts';
+import type { HostEdits } from '../hosts/host-edits.ts';
+import { findGuardedHost, needsAdmin } from '../hosts/identity-guard.ts';
+import { leftNetworks, nextGrants, sortedGrant, withParts } from '../hosts/next-grants.ts';
+import { PlannedGrants } from '../hosts/planned-grants.ts';
+import { findTenantConflict } from '../hosts/tenant-data.ts';
+import {
+  enrolledNameOf,
+  enrolledParts,
+  findEnrollmentObstacle,
+  hostsWithUuid,
+} from '../networks/enrollment.ts';
+import { networkRecord } from '../networks/network-record.ts';
+import { findProfileConflict } from '../profiles/profile-plan.ts';
 
 /** Unlike in PutHost, `addresses` has both the IP addresses and the MAC addresses. */
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
@@ -123,7 +128,7 @@ export class HostPlan {
         if (command.settings.every(([name]) => this.#setting(name) === ''))
           for (const [name, value] of command.settings) this.#settings.set(name, value);
         return null;
-      // CommandApplier applies these without a plan.
+      // VmApplier applies these without a plan.
       case 'addReport':
       case 'deleteReport':
         return null;

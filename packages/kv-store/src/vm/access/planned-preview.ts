@@ -1,12 +1,12 @@
-import { holdsNewNames } from '../apply/history/kept-values.ts';
-import { encodeRules } from '../apply/tables/rule-table.ts';
-import { eachOnce } from '../commands/combine-commands.ts';
-import type { ChangeKind } from '../commands/command.ts';
-import { isAtOrBelow } from '../commands/path.ts';
-import { dataPathOf, isRecordKind } from '../vm/commands/registry.ts';
-import type { Registration } from '../vm/registry/registration.ts';
-import type { Preview, PreviewedChange } from './preview.ts';
-import { hostAbove, type VersionEffects } from './version-effects.ts';
+import { holdsNewNames } from '../../apply/history/kept-values.ts';
+import { encodeRules } from '../../apply/tables/rule-table.ts';
+import { eachOnce } from '../../commands/combine-commands.ts';
+import type { ChangeKind } from '../../commands/command.ts';
+import { isAtOrBelow } from '../../commands/path.ts';
+import type { PreviewedChange } from '../../state/preview.ts';
+import { dataPathOf, isRecordKind } from '../commands/registry.ts';
+import type { Registration } from '../planning/registration.ts';
+import { type AccessChange, hostAbove, type VersionEffects } from './version-effects.ts';
 
 /**
  * Previews a registration (a write that only adds new hosts) from its plan alone, without writing a row. Returns null
@@ -17,7 +17,7 @@ export function planPreview(
   { hosts, commands, records }: Registration,
   undoBytes: number | null,
   effects: VersionEffects,
-): Pick<Preview, 'changes' | 'access'> | null {
+): { readonly changes: readonly PreviewedChange[]; readonly access: readonly AccessChange[] } | null {
   const plannedRecords = new Map(
     records.filter(({ kind }) => kind === 'host').map(({ name, value }) => [name, value]),
   );

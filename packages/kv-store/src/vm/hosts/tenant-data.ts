@@ -3,7 +3,7 @@ import type { ContentCommand, Operations } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
 import { profilePathOf } from '../commands/profile.ts';
 import { dataPathOf, type HostConflict, type HostRecord } from '../commands/registry.ts';
-import type { RecordEdits } from './record-edits.ts';
+import type { RecordEdits } from '../registry/record-edits.ts';
 
 // All tenants share the names of hosts and profiles, and a name decides where the data are. So a write that reuses a name
 // must not give one tenant's data to another tenant, unless it has `takesData`. Data can outlive their record. A registry
