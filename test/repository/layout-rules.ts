@@ -28,7 +28,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   ],
   [`${METAD_API}/vm`]: [
     ...['records', 'peer-queries', 'ranges', 'networks', 'callers'],
-    ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files'],
+    ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files', 'grants'],
     ...['gateways', 'delivery', 'hosts', 'enrollment', 'profiles'],
     ...['reports', 'explain', 'network-settings', 'write-review'],
   ],

@@ -30,13 +30,7 @@ const METAD_API = [
   'metad-api/src/core/metadata/request-recorder.ts',
   'metad-api/src/core/render/grant-document.ts',
   'metad-api/src/core/routing/client-types.ts',
-  'metad-api/src/core/view/boot-views.ts',
-  'metad-api/src/core/view/entitlements.ts',
-  'metad-api/src/core/view/guest-access.ts',
-  'metad-api/src/core/view/mapping.ts',
   'metad-api/src/core/view/owners.ts',
-  'metad-api/src/core/view/ranges.ts',
-  'metad-api/src/core/wait/change-stamps.ts',
   'metad-api/src/extensions/batches/batch-route.ts',
   'metad-api/src/extensions/history/changes.ts',
   'metad-api/src/extensions/history/history-scope.ts',
@@ -55,7 +49,8 @@ const CLUSTER_API = [
   'cluster-api/src/daemon/node-parts.ts',
   // Gives the features' calls between members their frame numbers, which are part of the peer protocol.
   'cluster-api/src/peers/wire/member-call-table.ts',
-  'cluster-api/src/api/routes/node-status.ts',
+  // A range owns its free addresses, so the wait for released addresses must find the range of each.
+  'cluster-api/src/node/calls/releases.ts',
   'cluster-api/src/node/membership/data-directory.ts',
   'cluster-api/src/peers/wire/call.ts',
 ];

@@ -53,5 +53,4 @@ export { LACKS_ROWS, NOT_SERVING, servingOf } from './core/serving.ts';
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';
 export { isSourcePath } from './core/view/cloud-init.ts';
-export { findRange } from './core/view/ranges.ts';
 export type { BudgetsInUse } from './metad-apps.ts';

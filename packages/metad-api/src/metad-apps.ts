@@ -36,7 +36,6 @@ import { restoreRoute } from './extensions/history/routes/restore-route.ts';
 import { type LeaseParts, leaseRoutes } from './extensions/leases/lease-routes.ts';
 import { LeaseWaits } from './extensions/leases/lease-waits.ts';
 import { searchRoutes } from './extensions/search/search-routes.ts';
-import { BOOT_VIEWS } from './vm/boot-files/boot-files.ts';
 import { createBootPolicy } from './vm/boot-files/requests/boot-policy.ts';
 import { isBootRequest } from './vm/boot-files/requests/unregistered-guests.ts';
 import { Callers } from './vm/callers/callers.ts';
@@ -67,6 +66,7 @@ import { GatewayQueries } from './vm/gateways/status/gateway-queries.ts';
 import { GatewayWatch } from './vm/gateways/status/gateway-watch.ts';
 import { Inventories } from './vm/gateways/status/inventories.ts';
 import { readEnrollment } from './vm/gateways/status/refused-vms.ts';
+import { HOST_GRANTS } from './vm/grants/host-grants.ts';
 import { hostRoutes } from './vm/hosts/routes/host-routes.ts';
 import { stateRoutes } from './vm/hosts/routes/state-routes.ts';
 import { IdentityTokens } from './vm/identity/requests/identity-tokens.ts';
@@ -219,7 +219,7 @@ export interface MetadDependencies extends DeliveryOptions, StaleGuardOptions {
  */
 export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const observer = new Observer(dependencies);
-  const state = createStateParts(dependencies, BOOT_VIEWS);
+  const state = createStateParts(dependencies, HOST_GRANTS);
   const { replica, feed, entitlements, clock } = state;
   const now = (): number => clusterTimeOf(replica);
 

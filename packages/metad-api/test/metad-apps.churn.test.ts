@@ -4,7 +4,7 @@ import { DEFAULT_METAD_SETTINGS } from '../src/core/settings.ts';
 import { Entitlements } from '../src/core/view/entitlement-cache.ts';
 import { RecordCache } from '../src/core/view/record-cache.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
-import { BOOT_VIEWS } from '../src/vm/boot-files/boot-files.ts';
+import { HOST_GRANTS } from '../src/vm/grants/host-grants.ts';
 import { EndedHosts } from '../src/vm/isolation/ended-hosts.ts';
 import { ClientRecord, PathEntry } from '../src/vm/request-log/client-record.ts';
 import { FormerRecords } from '../src/vm/request-log/former-records.ts';
@@ -20,7 +20,7 @@ function start() {
 test('an entitlement is released once no client and no long poll can need it', async () => {
   const node = new TestNode();
   const feed = new ChangeFeed(node.replica, { ...DEFAULT_METAD_SETTINGS, maxWindowChanges: 4 });
-  const entitlements = new Entitlements(feed, 32, BOOT_VIEWS);
+  const entitlements = new Entitlements(feed, 32, HOST_GRANTS);
   const [live, old, recent, unknown] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
   const writeAndSweep = async (count: number) => {
     for (let n = 0; n < count; n += 1) {
@@ -46,7 +46,7 @@ test('an entitlement that is read again after its eviction has the same id', asy
   const { node, feed } = start();
   await node.allow('10.0.0.1', '/a');
   await node.allow('10.0.0.2', '/b');
-  const idOf = (client: string) => new Entitlements(feed, 32, BOOT_VIEWS).current(client).id;
+  const idOf = (client: string) => new Entitlements(feed, 32, HOST_GRANTS).current(client).id;
   expect(idOf('10.0.0.1')).toBe(idOf('10.0.0.1'));
   expect(idOf('10.0.0.1')).not.toBe(idOf('10.0.0.2'));
 });

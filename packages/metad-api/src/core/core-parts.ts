@@ -14,9 +14,9 @@ import { SharedBarriers } from './read/shared-barriers.ts';
 import { Staleness } from './read/staleness.ts';
 import type { Replica } from './replica.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
-import type { BootViews } from './view/boot-views.ts';
 import type { Caller } from './view/caller.ts';
 import { Entitlements } from './view/entitlement-cache.ts';
+import type { GrantSources } from './view/entitlements.ts';
 import { createOwners, type Owners } from './view/owners.ts';
 import { CatchUp } from './wait/catch-up.ts';
 import { ChangeFeed } from './wait/change-feed.ts';
@@ -74,12 +74,12 @@ interface CoreOptions extends StaleGuardOptions {
 
 export function createStateParts(
   node: { readonly replica: Replica; readonly settings: MetadSettings; readonly clock?: Clock },
-  bootViews: BootViews | null,
+  sources: GrantSources | null,
 ): StateParts {
   const { replica, clock = SYSTEM_CLOCK } = node;
   const settings = completeSettings(node.settings);
   const feed = new ChangeFeed(replica, settings);
-  const entitlements = new Entitlements(feed, settings.maxCachedClients, bootViews);
+  const entitlements = new Entitlements(feed, settings.maxCachedClients, sources);
   const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
   return { replica, settings, clock, feed, entitlements, maxRecords, owners: createOwners(feed, maxRecords) };
 }

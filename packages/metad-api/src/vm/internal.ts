@@ -15,6 +15,7 @@ export type { GatewayStream } from './gateways/requests/stream-exchange.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export * from './identity/issuer.ts';
 export * from './identity/token-claims.ts';
+export { findRange } from './ranges/find-range.ts';
 export { guestNameOf } from './records/enrollment.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './records/gateway-keys.ts';
 export { GATEWAY_NAME, GATEWAY_PROTOCOL, QUERY_HEADER, UUID } from './records/gateway-protocol.ts';

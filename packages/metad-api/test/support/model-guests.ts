@@ -1,8 +1,8 @@
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
 import { isSourcePath } from '../../src/core/view/cloud-init.ts';
-import { findRange } from '../../src/core/view/ranges.ts';
 import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';
+import { findRange } from '../../src/vm/ranges/find-range.ts';
 import { type ObservedNode, sentBy } from './observed-nodes.ts';
 import { askMetadata, settle, versionOf } from './test-node.ts';
 

@@ -1,6 +1,6 @@
 import type { AppliedBatch, ContentCommand, StateSource, WriteCommand } from '@metad/kv-store';
 import { clientAt, type OwnerChanges, type StateView } from '@metad/kv-store/internal';
-import { findRange } from '@metad/metad-api/internal';
+import { findRange } from '@metad/metad-api/internal/vm';
 import type { LogIndex } from '@metad/raft-core';
 import type { Runtime } from '../../process/runtime.ts';
 import { GRANT_MS } from '../consensus/barrier-grants.ts';

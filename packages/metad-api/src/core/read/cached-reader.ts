@@ -169,7 +169,7 @@ export class CachedReader {
       if (boot?.ipv4 !== '') return null;
       this.#misses += 1;
       noteAccess(question, entitlement);
-      const bytes = this.#readBootFile?.(view.registry(), boot, path, ipv4) ?? null;
+      const bytes = this.#readBootFile?.(view, boot, path, ipv4) ?? null;
       return bytes === null
         ? problemAnswer(MISSING, form, version)
         : bootFileAnswer(bytes, question, { version, headers: NO_STORE });

@@ -162,7 +162,7 @@ function* readWhole(read: UncachedRead, { limits }: SharedParts): Steps<TreeRead
   const { path } = question;
   const boot = bootAt(entitlement, path);
   if (boot !== null) {
-    const bytes = read.readBootFile?.(view.registry(), boot, path) ?? null;
+    const bytes = read.readBootFile?.(view, boot, path) ?? null;
     if (bytes === null) return refuse(MISSING);
     const headers = tagHeaders(version, question.form.format);
     return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };

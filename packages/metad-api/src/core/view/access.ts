@@ -8,13 +8,11 @@ export interface MatchedRule {
   readonly allows: boolean;
   /** The path as the operator wrote it. */
   readonly path: string;
-  /**
-   * Index in the list of rules or targets; `BY_PROFILE` if no rule matches, and a profile of the host allows the path.
-   */
+  /** Index in the list of rules or targets; `BY_FALLBACK` if no rule matches, and the fallback allows the path. */
   readonly index: number;
 }
 
-export const BY_PROFILE = -1;
+export const BY_FALLBACK = -1;
 
 export interface RuleNode {
   /** Empty for the root and for a wildcard. */
@@ -49,26 +47,26 @@ const VISITS_PER_NAME = 8;
  *
  * All rules that match a path or one of its parents are compared level by level. At the first level where two rules differ,
  * an exact name beats `*`. If they differ nowhere, the longer one wins. A path without any matching rule is forbidden,
- * unless it is in one of the host's profiles.
+ * unless the fallback allows it.
  */
 export class Access {
   readonly #root: RuleNode = createNode();
-  /** Allows the data of profiles. Every matching rule takes precedence over this fallback. */
+  /** Allows the targets of a derived key. Every matching rule takes precedence over this fallback. */
   #fallback: RuleNode | null = null;
   #allowsAnything = false;
   /** The number of branches that a search may visit. */
   #maxVisited = MIN_VISITED;
 
-  /** Compiles a rule list. A segment `*` matches exactly one name. `profilePaths` are allowed where no rule matches. */
-  static ofRules(rules: readonly AccessRule[], profilePaths: readonly string[] = []): Access {
+  /** Compiles a rule list. A segment `*` matches exactly one name. `fallbackPaths` are allowed where no rule matches. */
+  static ofRules(rules: readonly AccessRule[], fallbackPaths: readonly string[] = []): Access {
     const access = new Access();
     for (const [index, { path, mode }] of rules.entries()) {
       access.#add({ path, allows: mode === ALLOW, index }, '*');
     }
     if (access.#root.rule !== null) return access;
-    for (const path of profilePaths) {
+    for (const path of fallbackPaths) {
       access.#fallback ??= createNode();
-      access.#add({ path, allows: true, index: BY_PROFILE }, null, access.#fallback);
+      access.#add({ path, allows: true, index: BY_FALLBACK }, null, access.#fallback);
     }
     return access;
   }

@@ -7,6 +7,7 @@ import {
   compileEntitlement,
   type Entitlement,
   EntitlementReader,
+  type GrantSources,
   NO_ENTITLEMENT,
   type OwnGrant,
   readOwnGrant,
@@ -45,6 +46,7 @@ const ENTRIES_PER_SWEEP = 1000;
 
 /** Caches the entitlement of each client. As in `AnswerCache`, each use of an entry checks the feed's stamps. */
 export class Entitlements {
+  readonly sources: GrantSources | null;
   /** Null if this node serves no boot files. */
   readonly bootViews: BootViews | null;
   readonly #feed: StampedFeed;
@@ -55,19 +57,20 @@ export class Entitlements {
     maxWeight: MAX_SHORT_LIVED,
   });
   #lastId = 0;
-  /** Whether any host had a profile at the version that was read last. */
-  #profileUse: { readonly at: Version; readonly isUsed: boolean } | null = null;
+  /** Whether any client had a derived key at the version that was read last. */
+  #derivedKeyUse: { readonly at: Version; readonly isUsed: boolean } | null = null;
 
-  constructor(feed: StampedFeed, capacity: number, bootViews: BootViews | null) {
-    this.bootViews = bootViews;
+  constructor(feed: StampedFeed, capacity: number, sources: GrantSources | null) {
+    this.sources = sources;
+    this.bootViews = sources?.bootViews ?? null;
     this.#feed = feed;
     this.#capacity = capacity;
-    this.#reader = new EntitlementReader(bootViews);
+    this.#reader = new EntitlementReader(sources);
     this.#entries = new SecondChanceCache(capacity);
     // A repair replaces the rows without a new version.
     feed.listenFirst((changes) => {
       if (!changes.some(({ type }) => type === 'reset')) return;
-      this.#profileUse = null;
+      this.#derivedKeyUse = null;
       this.#entries.clear();
       this.#shortLived.clear();
     });
@@ -122,11 +125,11 @@ export class Entitlements {
       weightOf(own, this.#capacity) > MAX_SHORT_LIVED_WEIGHT;
     if (isCached) return this.#load(view, client, own);
     // Looking up the client's host would take a twelfth of a first read.
-    if (this.#profileUse?.at !== version)
-      this.#profileUse = { at: version, isUsed: view.registry().names('user', { limit: 1 }).length > 0 };
-    const profiles = this.#profileUse.isUsed ? view.registry().profilesOf(client) : undefined;
+    if (this.#derivedKeyUse?.at !== version)
+      this.#derivedKeyUse = { at: version, isUsed: this.sources?.hasDerivedKeys(view) ?? false };
+    const derived = this.#derivedKeyUse.isUsed ? this.sources?.derivedKeyOf(view, client) : undefined;
     this.#lastId += 1;
-    const entitlement = compileEntitlement(this.#lastId, own, profiles);
+    const entitlement = compileEntitlement(this.#lastId, own, derived);
     this.#shortLived.set(client, { entitlement, from: version, until: version, own });
     return entitlement;
   }

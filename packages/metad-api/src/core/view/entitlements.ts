@@ -1,12 +1,9 @@
 import { hash } from 'node:crypto';
-import type { AccessRule } from '@metad/kv-store';
 import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import type { Boot, BootViews } from './boot-views.ts';
-import { type Mapping, readMapping, withProfiles } from './mapping.ts';
-import { findRange } from './ranges.ts';
+import { type DerivedKey, type Mapping, readMapping, withDerivedKey } from './mapping.ts';
 
 /** Everything that decides what a client sees: its access rules, its mapping and its host's boot files. Immutable. */
 export interface Entitlement {
@@ -14,7 +11,7 @@ export interface Entitlement {
   readonly id: number | string;
   /** Null for a client without rules and mapping, which sees no data. */
   readonly access: Access | null;
-  /** For a host with profiles, this includes the key `/profile`: see `withProfiles`. */
+  /** Includes the key `derived`. */
   readonly mapping: Mapping | null;
   /** False: the client has no rules, so it may read the targets of its mapping. */
   readonly hasRules: boolean;
@@ -22,8 +19,28 @@ export interface Entitlement {
   readonly range?: string;
   /** Set if the client's host has boot files. */
   readonly boot?: Boot;
-  /** Set if the client's host has profiles. */
-  readonly profiles?: readonly string[];
+  readonly derived?: DerivedKey;
+}
+
+/** Adds to what a client's own mapping and rules show. Implemented by `vm/grants`. */
+export interface GrantSources {
+  readonly bootViews: BootViews;
+  /** Returns what the client's host adds. Null if the client has no host. */
+  ofHost(view: StateView, client: string): Pick<Entitlement, 'boot' | 'derived'> | null;
+  /** Like `ofHost`, but faster. */
+  derivedKeyOf(view: StateView, client: string): DerivedKey | undefined;
+  /** Whether any client may have a derived key. */
+  hasDerivedKeys(view: StateView): boolean;
+  /** Returns the range that applies to a client without a host, a mapping and rules. */
+  findRange(view: StateView, client: string): StoredRange | null;
+}
+
+/** An address range whose unregistered clients share one mapping and its rules. */
+export interface StoredRange {
+  /** Such as `10.0.8.0/24`, or `10.0.8.0/24@red` in the network `red`. */
+  readonly name: string;
+  /** The mapping and the rules: a `Grant`, as JSON. */
+  readonly grant: string;
 }
 
 /** Whether the client has neither rules nor a mapping of its own, so that a range may apply. */
@@ -33,12 +50,12 @@ export function followsRanges({ access, range }: Entitlement): boolean {
 
 /**
  * Some changes affect many clients, and don't list them. They have the type `network`, and list a shared source
- * instead: a network whose settings or ranges have changed, or `PROFILES` if the boot files of any profile have
- * changed. Returns the source on which this entitlement depends; null for none.
+ * instead: a network whose settings or ranges have changed, or the branch of the derived keys, if boot files that
+ * come with their targets have changed. Returns the source on which this entitlement depends; null for none.
  */
 export function sharedSourceOf(client: string, entitlement: Entitlement): string | null {
   if (followsRanges(entitlement)) return networkNameOf(client);
-  return entitlement.profiles === undefined ? null : PROFILES;
+  return entitlement.derived?.branch ?? null;
 }
 
 /** The entitlement of a client that can't be identified, or that has no rules and no mapping. */
@@ -72,44 +89,36 @@ const MAX_RECENT = 512;
  * and without a host gets those of the longest range that contains its address.
  */
 export class EntitlementReader {
-  readonly #bootViews: BootViews | null;
+  readonly #sources: GrantSources | null;
   readonly #recent = new BoundedCache<Entitlement>({ maxWeight: MAX_RECENT });
   /** Clients with equal rules and different mappings share an `Access`, and so a scope: see `scopeKey`. */
   readonly #recentRules = new BoundedCache<Access>({ maxWeight: MAX_RECENT });
 
-  constructor(bootViews: BootViews | null) {
-    this.#bootViews = bootViews;
+  constructor(sources: GrantSources | null) {
+    this.#sources = sources;
   }
 
   read(view: StateView, client: string, own = readOwnGrant(view, client)): Entitlement {
-    const registry = view.registry();
-    const name = registry.binding(client)?.host;
-    const host = name === undefined ? undefined : registry.host(name);
-    const boot = name && host && this.#bootViews?.bootOf(registry, { name, host }, client);
-    const profiles = host?.profiles;
-    if (own.rules || own.mapping || boot || profiles) {
-      const parts = { ...(boot && { boot }), ...(profiles && { profiles }) };
+    const ofHost = this.#sources?.ofHost(view, client) ?? null;
+    if (own.rules || own.mapping || ofHost?.boot || ofHost?.derived) {
+      const parts = ofHost ?? {};
       const id = digestOf(JSON.stringify([own, parts]));
       return this.#recent.get(id) ?? this.#compile(id, own, parts);
     }
-    const range = name === undefined ? findRange(registry, client) : null;
-    if (range === null) return NO_ENTITLEMENT;
+    const range = ofHost === null ? this.#sources?.findRange(view, client) : null;
+    if (!range) return NO_ENTITLEMENT;
     const id = digestOf(range.name + range.grant);
     return this.#recent.get(id) ?? this.#compile(id, parseGrant(range.grant), { range: range.name });
   }
 
-  #compile(
-    id: string,
-    grant: OwnGrant,
-    parts: Pick<Entitlement, 'range' | 'boot' | 'profiles'>,
-  ): Entitlement {
-    const accessOf: typeof accessByRules = (rules, profiles) => {
-      const key = JSON.stringify([rules, profiles]);
-      const access = this.#recentRules.get(key) ?? accessByRules(rules, profiles);
+  #compile(id: string, grant: OwnGrant, parts: Pick<Entitlement, 'range' | 'boot' | 'derived'>): Entitlement {
+    const accessOf: typeof Access.ofRules = (rules, fallbackPaths) => {
+      const key = JSON.stringify([rules, fallbackPaths]);
+      const access = this.#recentRules.get(key) ?? Access.ofRules(rules, fallbackPaths);
       this.#recentRules.set(key, access, weightOf({ rules, mapping: null }, MAX_RECENT));
       return access;
     };
-    const entitlement = { ...compileEntitlement(id, grant, parts.profiles, accessOf), ...parts };
+    const entitlement = { ...compileEntitlement(id, grant, parts.derived, accessOf), ...parts };
     this.#recent.set(id, entitlement, weightOf(grant, MAX_RECENT));
     return entitlement;
   }
@@ -128,16 +137,12 @@ function parseGrant(text: string): OwnGrant {
 export function compileEntitlement(
   id: Entitlement['id'],
   { rules, mapping: own }: OwnGrant,
-  profiles?: readonly string[],
-  accessOf = accessByRules,
+  derived?: DerivedKey,
+  accessOf = Access.ofRules,
 ): Entitlement {
-  const mapping = withProfiles(own, profiles);
+  const mapping = withDerivedKey(own, derived);
   const access = rules
-    ? accessOf(rules, profiles)
+    ? accessOf(rules, derived?.targets)
     : mapping && Access.ofTargets(mapping.flatMap(({ targets }) => targets));
-  return { id, access, mapping, hasRules: rules !== null, ...(profiles && { profiles }) };
-}
-
-function accessByRules(rules: readonly AccessRule[], profiles: readonly string[] | undefined): Access {
-  return Access.ofRules(rules, profiles?.map(profilePathOf));
+  return { id, access, mapping, hasRules: rules !== null, ...(derived && { derived }) };
 }

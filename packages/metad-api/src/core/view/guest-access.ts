@@ -1,5 +1,4 @@
 import { isAtOrBelow } from '@metad/kv-store/internal';
-import { PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import type { Access } from './access.ts';
 import { bootAt } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';
@@ -35,25 +34,26 @@ export function guestAccessOf(entitlement: Entitlement, path: string): GuestAcce
 }
 
 /**
- * Returns false if the guest's rules lock it out. The data of profiles are readable without a rule. So they are
- * considered only for a request at or below `/self/profile` or `/profiles`, or for a host without other keys. Otherwise
- * they would hide that a mistake in the rules has locked the guest out of its own data.
+ * Returns false if the guest's rules lock it out. The targets of a derived key are readable without a rule. So they
+ * are considered only for a request at or below that key or its branch, or for a guest without other keys. Otherwise they
+ * would hide that a mistake in the rules has locked the guest out of its own data.
  */
 function allowsSomething(entitlement: Entitlement, access: Access, path: string): boolean {
-  const { mapping, hasRules, profiles } = entitlement;
+  const { mapping, hasRules, derived } = entitlement;
   if (!hasRules) return true;
   // Most guests may read their first key. That check costs less than an entry in `checkedEntitlements`.
   const first = mapping?.[0];
-  if (first && first.key !== PROFILE_KEY && first.targets.some((one) => access.allows(one))) return true;
+  if (first && first.key !== derived?.key && first.targets.some((one) => access.allows(one))) return true;
   const allowsSome = (paths: readonly string[]) => paths.some((one) => access.searchPaths(one).length > 0);
   const ofOwnKeys = checkedEntitlements.getOrInsertComputed(entitlement, () => {
-    const own = mapping?.filter(({ key }) => profiles === undefined || key !== PROFILE_KEY) ?? [];
+    const own = mapping?.filter(({ key }) => key !== derived?.key) ?? [];
     return own.length === 0 ? null : own.some(({ targets }) => allowsSome(targets));
   });
   if (ofOwnKeys === true) return true;
   // A guest without keys has nothing else at `/self`, but its rules may allow other paths.
   if (ofOwnKeys === null && !isAtOrBelow(path, SELF)) return access.allowsAnything;
-  const countsProfiles =
-    ofOwnKeys === null || isAtOrBelow(path, SELF + PROFILE_KEY) || isAtOrBelow(path, PROFILES);
-  return countsProfiles && allowsSome(profiles?.map(profilePathOf) ?? []);
+  if (derived === undefined) return false;
+  const isConsidered =
+    ofOwnKeys === null || isAtOrBelow(path, SELF + derived.key) || isAtOrBelow(path, derived.branch);
+  return isConsidered && allowsSome(derived.targets);
 }

@@ -1,6 +1,5 @@
 import type { Leaf } from '@metad/kv-store';
 import { canonicalPath, isAtOrBelow, joinPath, ROOT, targetsOf } from '@metad/kv-store/internal';
-import { PROFILE_KEY, profilePathOf } from '@metad/kv-store/internal/vm';
 
 /** Each client finds its own mapping at this path. The targets are shown in place of the keys. */
 export const SELF = '/self';
@@ -15,6 +14,15 @@ export interface MappedKey {
    * The canonical paths of the data tree that the key shows. Several targets (layers) are merged, and later ones win.
    */
   readonly targets: readonly string[];
+}
+
+/**
+ * A key that is not stored in the client's mapping: a feature derives it from other records. Its targets are readable
+ * where no rule matches.
+ */
+export interface DerivedKey extends MappedKey {
+  /** The branch that contains the targets of all such keys. It is also a shared source: see `sharedSourceOf`. */
+  readonly branch: string;
 }
 
 /** The mapping of one client. It has at least one key. */
@@ -32,18 +40,12 @@ export function readMapping(clientPath: string, leaves: readonly Leaf[]): Mappin
   return keys.length > 0 ? keys : null;
 }
 
-/** Adds the key at which a host reads the data of its profiles. It replaces any stored key there. */
-export function withProfiles(
-  mapping: Mapping | null,
-  profiles: readonly string[] | undefined,
-): Mapping | null {
-  if (profiles === undefined) return mapping;
-  const own = (mapping ?? []).filter(({ key }) => !isAtOrBelow(key, PROFILE_KEY));
-  const at = own.findIndex(({ key }) => key > PROFILE_KEY);
-  return own.toSpliced(at < 0 ? own.length : at, 0, {
-    key: PROFILE_KEY,
-    targets: profiles.map(profilePathOf),
-  });
+/** Adds a derived key, which replaces any stored key there. */
+export function withDerivedKey(mapping: Mapping | null, derived: DerivedKey | undefined): Mapping | null {
+  if (derived === undefined) return mapping;
+  const own = (mapping ?? []).filter(({ key }) => !isAtOrBelow(key, derived.key));
+  const at = own.findIndex(({ key }) => key > derived.key);
+  return own.toSpliced(at < 0 ? own.length : at, 0, { key: derived.key, targets: derived.targets });
 }
 
 /** The part of a key's targets that a read shows. */

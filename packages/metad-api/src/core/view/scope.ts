@@ -127,7 +127,7 @@ export function sourcesOf(entitlement: Entitlement, path: string): readonly Mapp
 
 /**
  * Whether a change of this type can change what the client sees at `path`. The type `network` also stands for the boot
- * files of profiles: see `sharedSourceOf`.
+ * files that come with a derived key: see `sharedSourceOf`.
  */
 export function dependsOn(
   change: 'rules' | 'mapping' | 'owner' | 'network',
@@ -135,7 +135,7 @@ export function dependsOn(
   path: string,
 ): boolean {
   if (change === 'rules' || followsRanges(entitlement)) return true;
-  if (change === 'network') return entitlement.profiles !== undefined && isSourcePath(path);
+  if (change === 'network') return entitlement.derived !== undefined && isSourcePath(path);
   if (isSourcePath(path)) return true;
   // A client without rules may read the targets of its mapping, so its mapping matters at every path.
   return change === 'mapping' && (!entitlement.hasRules || path === ROOT || isAtOrBelow(path, SELF));

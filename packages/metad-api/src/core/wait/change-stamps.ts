@@ -1,5 +1,5 @@
 import type { Change, Version } from '@metad/kv-store';
-import { PROFILES } from '@metad/kv-store/internal/vm';
+import { NETWORK_NAME } from '../http/client-name.ts';
 import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 /** The slots for paths. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */
@@ -38,9 +38,9 @@ export class ChangeStamps {
       return;
     }
     if (!('hosts' in change)) return;
-    const isOnlyOfProfiles = change.hosts.length === 1 && change.hosts[0] === PROFILES;
-    if (!isOnlyOfProfiles) this.#ofType.set(change.type, change.version);
     const kind = change.type === 'network' ? 'network' : 'client';
+    if (kind === 'client' || change.hosts.some((name) => NETWORK_NAME.test(name)))
+      this.#ofType.set(change.type, change.version);
     for (const name of change.hosts) this.#versions[slotOf(kind, name)] = change.version;
   }
 
@@ -71,7 +71,7 @@ export class ChangeStamps {
 
   /**
    * Whether there was any change of this type after `since`. This also finds the change of a host without addresses,
-   * which lists no client. A change of only the boot files of profiles has the type `network` too, but is ignored here.
+   * which lists no client. A change of the type `network` is ignored if it lists only other shared sources.
    */
   hasAny(type: 'owner' | 'network', since: Version): boolean {
     return (this.#ofType.get(type) ?? 0) > since;

@@ -108,7 +108,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     return [...this.#byClient.get(client)];
   }
 
-  /** The waiters that a change of the network's ranges, or of the boot files of profiles, may affect. Returns a copy. */
+  /** The waiters that a change of a shared source may affect: see `sharedSourceOf`. Returns a copy. */
   ofNetwork(network: string): readonly W[] {
     return [...this.#byNetwork.get(network)];
   }

@@ -9,23 +9,22 @@ import {
 } from '@metad/kv-store/internal/vm';
 import { addressOf } from '../../core/http/client-name.ts';
 import { documentOf, MISSING, type ReadResult } from '../../core/render/read-result.ts';
-import type { Boot, BootViews, HostFacts } from '../../core/view/boot-views.ts';
+import type { Boot, BootViews } from '../../core/view/boot-views.ts';
 import { guestNameOf } from '../records/enrollment.ts';
 import { readMetaData, VALUE_WEIGHT, weigh } from './files/meta-data.ts';
 import { EMPTY_MAP, isYamlMap, type Value, type YamlMap } from './files/value.ts';
 import { joinFiles } from './user-data/join.ts';
 import { mayShowIpv4 } from './views/ec2.ts';
 import { decidingFilesOf, findInSeed } from './views/find.ts';
-import type { Seed } from './views/seed.ts';
+import type { HostFacts, Seed } from './views/seed.ts';
 
 export const BOOT_VIEWS: BootViews = {
-  bootOf,
   findSourceFile,
   decidingFilesOf,
   mayShowIpv4,
   createFileReader() {
     const recent = new RecentSeeds();
-    return (registry, boot, path, ipv4) => readBootFile(registry, boot, path, recent, ipv4);
+    return (view, boot, path, ipv4) => readBootFile(view.registry(), boot, path, recent, ipv4);
   },
 };
 
@@ -34,7 +33,7 @@ export function bootOf(
   registry: Pick<RegistryView, 'files' | 'merges'>,
   { name, host }: { readonly name: string; readonly host: HostRecord },
   client: string,
-): Boot | null {
+): (Boot & HostFacts) | null {
   const files = winningFiles(
     fileOwnersOf(name, host.profiles),
     (owner) => registry.files(owner),
@@ -135,8 +134,10 @@ export function readBootFile(
   const { metaData, cache } = recent.of(boot, () =>
     boot.files.flatMap(({ owner, name }) => (name === 'meta-data' && registry.file(owner, name)) || []),
   );
+  // Each `Boot` comes from `bootOf`.
+  const host = boot as Boot & HostFacts;
   const found = findInSeed(
-    { metaData, file, ...(ipv4 === boot.ipv4 ? { cache, host: boot } : { host: { ...boot, ipv4 } }) },
+    { metaData, file, ...(ipv4 === host.ipv4 ? { cache, host } : { host: { ...host, ipv4 } }) },
     path,
   );
   return typeof found === 'string' ? Buffer.from(found) : found;

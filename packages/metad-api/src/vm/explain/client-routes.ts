@@ -24,7 +24,7 @@ import type { PortApp } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../core/routing/schemas.ts';
 import type { Steps } from '../../core/steps.ts';
-import { BY_PROFILE } from '../../core/view/access.ts';
+import { BY_FALLBACK } from '../../core/view/access.ts';
 import { bootAt } from '../../core/view/cloud-init.ts';
 import type { Entitlement } from '../../core/view/entitlements.ts';
 import { LeafReader, METADATA_LIMITS } from '../../core/view/leaf-reader.ts';
@@ -273,7 +273,7 @@ function reason(
     };
   }
   const { path, allows, index } = ruling;
-  if (index === BY_PROFILE) return { target: record({ key: PROFILE_KEY, path }) };
+  if (index === BY_FALLBACK) return { target: record({ key: PROFILE_KEY, path }) };
   if (entitlement.hasRules) return { rule: record({ path, mode: allows ? 1 : 0, index }) };
   return { target: record({ key: keyOfTarget(entitlement, index), path }) };
 }

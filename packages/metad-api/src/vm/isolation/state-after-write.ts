@@ -4,7 +4,7 @@ import type { AccessChange, HostAccess } from '@metad/kv-store/internal/vm';
 import { hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../core/http/client-name.ts';
-import { findRange } from '../../core/view/ranges.ts';
+import { findRange } from '../ranges/find-range.ts';
 import type { Life } from './ended-hosts.ts';
 import { isForeign, type NetworkAndTenant, type Owner } from './host-visibility.ts';
 import { grantOf } from './wide-readers.ts';

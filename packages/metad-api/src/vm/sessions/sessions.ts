@@ -9,10 +9,10 @@ import type { RouteResult } from '../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../core/read/freshness.ts';
 import type { Caller } from '../../core/view/caller.ts';
 import { isSameMachine, type Owner, type Owners, readOwner } from '../../core/view/owners.ts';
-import { findRange } from '../../core/view/ranges.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
+import { findRange } from '../ranges/find-range.ts';
 import {
   findMode,
   type Mode,

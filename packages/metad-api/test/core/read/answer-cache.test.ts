@@ -12,7 +12,7 @@ import { bootAt } from '../../../src/core/view/cloud-init.ts';
 import { Entitlements } from '../../../src/core/view/entitlement-cache.ts';
 import { compileEntitlement, EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
-import { BOOT_VIEWS } from '../../../src/vm/boot-files/boot-files.ts';
+import { HOST_GRANTS } from '../../../src/vm/grants/host-grants.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { naiveView } from '../../support/naive-view.ts';
 import { withNetworks } from '../../support/network-clients.ts';
@@ -69,7 +69,7 @@ const FIELDS: World = {
 
 function uncached(replica: InProcessReplica, host: string, path: string, form: Form) {
   return replica.state.read((view) => {
-    const entitlement = new EntitlementReader(BOOT_VIEWS).read(view, host);
+    const entitlement = new EntitlementReader(HOST_GRANTS).read(view, host);
     if (bootAt(entitlement, path) !== null) return [200, view.version(), naiveView(view, host).at(path)];
     const found = readWhole(view, entitlement, path);
     return found.type === 'missing'

@@ -10,7 +10,7 @@ import { renderProblem } from '../../../src/core/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
-import { BOOT_VIEWS } from '../../../src/vm/boot-files/boot-files.ts';
+import { HOST_GRANTS } from '../../../src/vm/grants/host-grants.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { naiveView } from '../../support/naive-view.ts';
 import { MULTI_BYTE, useSmallBuffers } from '../../support/small-buffers.ts';
@@ -154,7 +154,7 @@ const resource = fc.record({
 
 function reference(replica: InProcessReplica, client: string, path: string, form: Form) {
   return replica.state.read((view) => {
-    const entitlement = new EntitlementReader(BOOT_VIEWS).read(view, client);
+    const entitlement = new EntitlementReader(HOST_GRANTS).read(view, client);
     const found = readWhole(view, entitlement, path);
     if (found.type !== 'missing') return { status: 200, body: renderWhole(found, form) };
     return { status: 404, body: renderProblem({ reason: 'notFound', message: 'Not found' }, form) };

@@ -3,7 +3,7 @@ import { writeOf } from '@metad/kv-store';
 import type { PutHost } from '@metad/kv-store/internal/vm';
 import { expect, test } from 'vitest';
 import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
-import { BOOT_VIEWS } from '../../../src/vm/boot-files/boot-files.ts';
+import { HOST_GRANTS } from '../../../src/vm/grants/host-grants.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 import { TestStream } from '../../support/test-stream.ts';
 
@@ -69,7 +69,7 @@ test('hosts share no answer from their meta-data, and those without files share 
     'web-3',
     'own',
   ]);
-  const reader = new EntitlementReader(BOOT_VIEWS);
+  const reader = new EntitlementReader(HOST_GRANTS);
   port.node.replica.state.read((view) => {
     expect(reader.read(view, '10.1.0.0')).toBe(reader.read(view, '10.1.0.1'));
   });

@@ -1,4 +1,3 @@
-import type { HostFacts } from '../../../core/view/boot-views.ts';
 import { publicKeysIn } from '../files/meta-data.ts';
 import type { Key, Locate } from '../files/places.ts';
 import {
@@ -12,6 +11,7 @@ import {
   type YamlMap,
   yamlMapOf,
 } from '../files/value.ts';
+import type { HostFacts } from './seed.ts';
 import { type Entry, type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /** The view of cloud-init's EC2 data source: the files below `/latest` and below each date. */

@@ -1,4 +1,3 @@
-import type { HostFacts } from '../../../core/view/boot-views.ts';
 import { textOf, valueAt, type YamlMap } from '../files/value.ts';
 
 /**
@@ -56,4 +55,21 @@ export function instanceFactsOf({ metaData, host }: Seed): InstanceFacts {
     zone: zone ?? `${region}a`,
     region,
   };
+}
+
+/** The parts of a host's record that guests see. */
+export interface HostFacts {
+  readonly host: string;
+  /** Only for an enrolled host: the name of its VM as a DNS name. It replaces `host` as the default host name. */
+  readonly vmLabel?: string;
+  readonly instanceId: string;
+  /** Empty if the host has no tenant. `ipv4` and `ipv6` are empty if it has no such address. */
+  readonly tenant: string;
+  readonly ipv4: string;
+  readonly ipv6: string;
+  /**
+   * Set only if the client is a MAC address. Lists that address and then the host's other MAC addresses, separated by
+   * spaces.
+   */
+  readonly macs?: string;
 }

@@ -13,7 +13,7 @@ import {
 import { addressOf, inNetwork } from '../../../core/http/client-name.ts';
 import { prefixLengthOf } from '../../../core/http/prefix-set.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
-import { findRange } from '../../../core/view/ranges.ts';
+import { findRange } from '../../ranges/find-range.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
 import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';

@@ -7,6 +7,7 @@ import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';
 import { compileEntitlement, type Entitlement } from '../../../core/view/entitlements.ts';
 import { readMapping } from '../../../core/view/mapping.ts';
+import { profileKeyOf } from '../../grants/host-grants.ts';
 import type { Scan } from '../scan/scans.ts';
 
 /** The part of the data whose readers are wanted: one branch, or the values that a write changes. */
@@ -210,5 +211,5 @@ export function entitlementOfGrant(
     '',
     leaves.filter(([key]) => !groups.has(key)),
   );
-  return { ...compileEntitlement(-1, { rules, mapping }, profiles), ...more };
+  return { ...compileEntitlement(-1, { rules, mapping }, profileKeyOf(profiles)), ...more };
 }

@@ -8,7 +8,7 @@ import {
 } from '@metad/kv-store/internal/vm';
 import type { Reader } from '../../../client/vm/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../../core/steps.ts';
-import { BY_PROFILE } from '../../../core/view/access.ts';
+import { BY_FALLBACK } from '../../../core/view/access.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';
 import { Layers } from '../../../core/view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../../core/view/leaf-reader.ts';
@@ -151,7 +151,7 @@ function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): St
   }
   if (value === null && bootFiles.length === 0) return null;
   const ruling = value !== null && hasRules ? access?.decidingRule(value) : null;
-  return { value, keys, rule: ruling && ruling.index !== BY_PROFILE ? ruling.path : null, bootFiles };
+  return { value, keys, rule: ruling && ruling.index !== BY_FALLBACK ? ruling.path : null, bootFiles };
 }
 
 /** Returns the path of the first value at or below `source.path` that the client may read, or null. */

@@ -1,8 +1,8 @@
 import { networkNameOf, ROOT } from '@metad/kv-store/internal';
 import type { Binding } from '@metad/kv-store/internal/vm';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
-import { findRange } from '../../../core/view/ranges.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../../peer-queries/peer-query.ts';
+import { findRange } from '../../ranges/find-range.ts';
 import { UNIDENTIFIED } from '../../request-log/client-record.ts';
 import { machineOf } from '../../request-log/former-records.ts';
 import { isRegistered, KEPT_MS } from '../../request-log/request-log.ts';

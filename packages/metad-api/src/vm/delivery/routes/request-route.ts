@@ -13,10 +13,10 @@ import { CLIENT_ADDRESS, needs, queryOf, type ShapeOf, SWITCH } from '../../../c
 import { inTurns } from '../../../core/scheduler.ts';
 import { sorted } from '../../../core/sort.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
-import { findRange } from '../../../core/view/ranges.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import { MAX_LATEST } from '../../peer-queries/peer-query.ts';
+import { findRange } from '../../ranges/find-range.ts';
 import { explainNotEnrolled } from '../../records/enrollment.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../request-log/client-record.ts';

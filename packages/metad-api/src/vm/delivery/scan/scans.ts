@@ -8,7 +8,7 @@ import { nextTurn } from '../../../core/scheduler.ts';
 import { StepMeter } from '../../../core/steps.ts';
 import { type Entitlement, EntitlementReader } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
-import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
+import { HOST_GRANTS } from '../../grants/host-grants.ts';
 import { SettingsVersions } from './settings-versions.ts';
 
 // A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write
@@ -36,7 +36,7 @@ export class Scan {
   readonly settingsVersions: SettingsVersions;
   readonly meter = new StepMeter();
   /** Not the node's cache, from which a scan would evict the entitlements of guests. */
-  readonly #entitlements = new EntitlementReader(BOOT_VIEWS);
+  readonly #entitlements = new EntitlementReader(HOST_GRANTS);
 
   constructor(view: StateView, settingsVersions: SettingsVersions) {
     this.view = view;

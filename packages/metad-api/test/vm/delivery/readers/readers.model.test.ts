@@ -3,7 +3,7 @@ import { isAtOrBelow } from '@metad/kv-store/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../../test/runner/effort.ts';
-import { findRange } from '../../../../src/core/view/ranges.ts';
+import { findRange } from '../../../../src/vm/ranges/find-range.ts';
 import { ObservedNode, sentBy } from '../../../support/observed-nodes.ts';
 import { WORLDS, type World } from '../../../support/wait-worlds.ts';
 

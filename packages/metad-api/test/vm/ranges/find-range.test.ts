@@ -4,7 +4,7 @@ import ipaddr from 'ipaddr.js';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { EntitlementReader } from '../../../src/core/view/entitlements.ts';
-import { findRange } from '../../../src/core/view/ranges.ts';
+import { findRange } from '../../../src/vm/ranges/find-range.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 import { naiveRange } from '../../support/naive-view.ts';
 import { withNetworks } from '../../support/network-clients.ts';

@@ -1,15 +1,8 @@
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import type { RegistryView } from '@metad/kv-store/internal/vm';
 import ipaddr from 'ipaddr.js';
-import { addressOf, inNetwork } from '../http/client-name.ts';
-
-/** An address range whose unregistered clients share one mapping and its rules. */
-export interface StoredRange {
-  /** Such as `10.0.8.0/24`, or `10.0.8.0/24@red` in the network `red`. */
-  readonly name: string;
-  /** The mapping and the rules: a `Grant`, as JSON. */
-  readonly grant: string;
-}
+import { addressOf, inNetwork } from '../../core/http/client-name.ts';
+import type { StoredRange } from '../../core/view/entitlements.ts';
 
 interface RangeRows extends Pick<RegistryView, 'names'> {
   row(kind: 'range', name: string): { readonly value: string } | undefined;
