@@ -7788,6 +7788,126 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+  /v1/restore-hold:
+    delete:
+      operationId: confirmRestore
+      tags:
+        - history
+      summary: Confirm a restore, so that the cluster serves guests and gateways. This does not change the data version
+      security:
+        - {}
+        - token:
+            - admin
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
   /v1/names:
     get:
       tags:
@@ -16331,126 +16451,6 @@ paths:
             application/yaml:
               schema:
                 $ref: "#/components/schemas/ErasePreview"
-        default:
-          description: The request failed. The body describes the error
-          headers:
-            X-Metad-RequestID:
-              description: The ID of the request in the audit, error and debug logs
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the request read or created, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: The required authentication scheme. It is sent with status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/restore-hold:
-    delete:
-      operationId: confirmRestore
-      tags:
-        - history
-      summary: Confirm a restore, so that the cluster serves guests and gateways. This does not change the data version
-      security:
-        - {}
-        - token:
-            - admin
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header, the response is plain text
-          schema:
-            type: string
-            default: application/json
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            pattern: ^[!-~]{1,255}$
-          required: false
-          name: idempotency-key
-          in: header
-        - schema:
-            type: string
-          required: false
-          name: x-metad-author
-          in: header
-        - schema:
-            type: string
-            description: Apply the write only if the lease with this id is held
-          required: false
-          description: Apply the write only if the lease with this id is held
-          name: x-metad-if-lease
-          in: header
-        - schema:
-            type: string
-            description: Like X-Metad-If-Lease, and the values end with the lease
-          required: false
-          description: Like X-Metad-If-Lease, and the values end with the lease
-          name: x-metad-lease
-          in: header
-      responses:
-        "200":
-          description: The write was committed, and has been applied on this node
-          headers:
-            X-Metad-RequestID:
-              description: The ID of the request in the audit, error and debug logs
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the request read or created, if any
-              schema:
-                type: string
-            X-Metad-Warning:
-              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
-              schema:
-                type: string
-            X-Metad-Warning-Details:
-              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
-              schema:
-                type: string
-            Idempotency-Replayed:
-              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
-              schema:
-                type: string
-            X-Metad-Changed:
-              description: '"false" if the write has changed nothing, and so has created no version'
-              schema:
-                type: string
-            X-Metad-Undo:
-              description: '"none" if the write cannot be undone'
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Confirmation"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Confirmation"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
         default:
           description: The request failed. The body describes the error
           headers:

@@ -36,7 +36,6 @@ const METAD_API = [
   'metad-api/src/extensions/history/history-scope.ts',
   'metad-api/src/extensions/history/preview.ts',
   'metad-api/src/extensions/history/records.ts',
-  'metad-api/src/extensions/history/routes/restore-route.ts',
 ];
 
 /** The typed client offers the whole API in two classes, so it composes the features. It runs outside the nodes. */

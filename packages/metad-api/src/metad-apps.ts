@@ -13,6 +13,7 @@ import { createManageApp, type ManageApp, type RouteContext } from './core/manag
 import type { MetricsPage } from './core/manage/routes/node-routes.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './core/metadata/budget-accounts.ts';
 import { MetadataApi } from './core/metadata/metadata-api.ts';
+import type { RestoreHoldOptions } from './core/metadata/restore-hold.ts';
 import type { StaleGuardOptions } from './core/metadata/stale-guard.ts';
 import type { PatchCounts } from './core/patch/patch-reader.ts';
 import type { CacheUse } from './core/read/cached-reader.ts';
@@ -32,7 +33,6 @@ import { preview } from './extensions/history/preview.ts';
 import { changesRoute } from './extensions/history/routes/changes-route.ts';
 import { eraseRoutes } from './extensions/history/routes/erase-route.ts';
 import { historyRoutes } from './extensions/history/routes/history-routes.ts';
-import { restoreRoute } from './extensions/history/routes/restore-route.ts';
 import { type LeaseParts, leaseRoutes } from './extensions/leases/lease-routes.ts';
 import { LeaseWaits } from './extensions/leases/lease-waits.ts';
 import { searchRoutes } from './extensions/search/search-routes.ts';
@@ -80,11 +80,9 @@ import { Networks } from './vm/networks/networks.ts';
 import { profileRoutes } from './vm/profiles/profile-routes.ts';
 import { rangeRoutes } from './vm/ranges/range-routes.ts';
 import { Gateways } from './vm/records/gateways.ts';
-import { RestoreHold } from './vm/records/restore-hold.ts';
 import { GuestReports } from './vm/reports/guest-reports.ts';
 import { reportRoutes } from './vm/reports/report-routes.ts';
 import { type MalformedRequest, UNPARSED } from './vm/request-log/recorder.ts';
-import { OpenPermits } from './vm/sessions/open-permits.ts';
 import type { SessionRouteParts } from './vm/sessions/session-parts.ts';
 import { type ReadsWithoutToken, Sessions } from './vm/sessions/sessions.ts';
 import { reviewWrite } from './vm/write-review/write-review.ts';
@@ -160,15 +158,11 @@ export interface BudgetsInUse {
 }
 
 /** Everything that `createMetadApps` needs from the node that runs it. */
-export interface MetadDependencies extends DeliveryOptions, StaleGuardOptions {
+export interface MetadDependencies extends DeliveryOptions, RestoreHoldOptions, StaleGuardOptions {
   readonly replica: Replica;
   readonly settings: MetadSettings;
   /** Signs identity tokens. Default: this node issues no identity tokens. */
   readonly signer?: TokenSigner;
-  /** Whether this node confirms a restore of the cluster by itself. Default: false. */
-  readonly trustsBackup?: boolean | undefined;
-  /** Called the first time that this node refuses a client because the restore of the cluster is not confirmed. */
-  readonly onUnconfirmedRestore?: (message: string) => void;
   /** Returns a new unique request ID. */
   readonly requestId?: () => string;
   /** The content of `/metrics` on the manage port. */
@@ -225,8 +219,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 
   // These features must see each change before the core wakes its long polls.
   const networks = new Networks(feed);
-  const restoreHold = new RestoreHold({ ...dependencies, ...state });
-  const gateways = new Gateways({ ...state, now, restoreHold });
+  const gateways = new Gateways({ ...state, now });
   const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
   const callers = new Callers({ ...dependencies, ...state, networks, gateways });
   const claimants = createBudgetAccounts({ ...state, callers });
@@ -242,14 +235,12 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     barrierSpacingMs: dependencies.barrierSpacingMs,
     servesStale: dependencies.servesStale,
     onStaleRefusal: dependencies.onStaleRefusal,
-    findRestoreProblem: () => restoreHold.findProblem(),
     isKnownMachine: (caller) => callers.isKnownMachine(caller),
     maxLagOf: (client) => networks.get(networkNameOf(client))?.maxLag,
     isBootRequest,
   });
-  const { freshness, staleness, waits, waiters, streams, catchUp, feedCatchUp, reader, transfers } = core;
+  const { freshness, staleness, waits, catchUp, feedCatchUp, reader, transfers } = core;
   const sessions = new Sessions({ ...core, callers, networks, now });
-  const permits = new OpenPermits({ sessions, feed, clock });
   const parts = { ...core, observer, networks, callers, sessions, gateways, gatewayContacts, inventories };
   const gatewayWatch = new GatewayWatch({ ...dependencies, ...parts, queries: gatewayQueries });
 
@@ -261,7 +252,6 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     ...parts,
     onIgnoredWait: dependencies.onIgnoredWait,
     onIgnoredVersion: dependencies.onIgnoredVersion,
-    permits,
     recorder,
     boots: createBootPolicy(parts),
     enroller: new Enroller(parts),
@@ -282,7 +272,6 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const wideReaders = new WideReaders(feed);
   const routeParts: RouteParts = {
     ...parts,
-    restoreHold,
     deliveryTracker,
     guestCounter,
     gatewayWatch,
@@ -333,7 +322,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     noteMalformed: (request) => noteMalformed(request, observer, deliveryTracker),
     setNeutronSecrets(secrets) {
       callers.setNeutronSecrets(secrets);
-      permits.recheckAll();
+      metadata.openPermits.recheckAll();
     },
     claimants,
     observations: {
@@ -359,19 +348,13 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     readsWithoutToken: () => sessions.readsWithoutToken,
     waiters: held,
     stop() {
-      feed.stop();
-      staleness.stop();
-      permits.stop();
-      restoreHold.stop();
+      core.stop();
+      metadata.openPermits.stop();
       gatewayConnections.stop();
       heartbeats.stop();
       gatewayWatch.stop();
-      waiters.stop();
       historyWaits.stop();
       leaseWaits.stop();
-      streams.stop();
-      catchUp.stop();
-      feedCatchUp.stop();
     },
   };
 }
@@ -403,7 +386,6 @@ function addFeatureRoutes(app: PortApp, { treeKinds, hasOwnTokens }: RouteContex
   historyRoutes(app, treeKinds, parts);
   changesRoute(app, treeKinds, parts);
   eraseRoutes(app, parts);
-  restoreRoute(app, parts);
   networkRoutes(app, parts);
   gatewayRoutes(app, parts);
   gatewayStatusRoutes(app, parts);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isStream, reasonOf, withBackupFile } from '@metad/cluster-api/internal';
 import { StateDatabase, StoreError } from '@metad/kv-store';
 import { namingFile, readSurvivor, verifyBackup } from '@metad/kv-store/internal';
-import { unconfirmedRestoreIn } from '@metad/metad-api/internal/vm';
+import { unconfirmedRestoreIn } from '@metad/metad-api/internal';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { isDirectory } from '../backup-targets/backup-target.ts';
 import { CommandError, conflict, EXIT, usageError } from '../framework/command-error.ts';

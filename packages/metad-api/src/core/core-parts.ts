@@ -1,10 +1,10 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from './http/api-request.ts';
 import { Budget } from './http/budget.ts';
-import type { Problem } from './http/problem.ts';
 import { Transfers } from './http/transfers.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestConsistency } from './metadata/guest-consistency.ts';
+import { RestoreHold, type RestoreHoldOptions } from './metadata/restore-hold.ts';
 import { StaleGuard, type StaleGuardOptions } from './metadata/stale-guard.ts';
 import { PatchReader } from './patch/patch-reader.ts';
 import { CachedReader } from './read/cached-reader.ts';
@@ -40,6 +40,7 @@ export interface StateParts {
   readonly feed: ChangeFeed;
   readonly entitlements: Entitlements;
   readonly owners: Owners;
+  readonly restoreHold: RestoreHold;
   /** The capacity of a cache that has one small entry for each client. */
   readonly maxRecords: number;
 }
@@ -60,6 +61,8 @@ export interface CoreParts extends StateParts {
   readonly reader: CachedReader;
   readonly patches: PatchReader;
   readonly transfers: Transfers;
+  /** Stops following the state, and closes all long polls and streams. */
+  readonly stop: () => void;
 }
 
 interface CoreOptions extends StaleGuardOptions {
@@ -68,12 +71,15 @@ interface CoreOptions extends StaleGuardOptions {
   readonly barrierSpacingMs?: number | undefined;
   readonly maxLagOf?: MaxLagOf;
   readonly isKnownMachine?: (caller: Caller) => boolean;
-  readonly findRestoreProblem?: () => Problem | null;
   readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
 }
 
 export function createStateParts(
-  node: { readonly replica: Replica; readonly settings: MetadSettings; readonly clock?: Clock },
+  node: RestoreHoldOptions & {
+    readonly replica: Replica;
+    readonly settings: MetadSettings;
+    readonly clock?: Clock;
+  },
   sources: GrantSources | null,
 ): StateParts {
   const { replica, clock = SYSTEM_CLOCK } = node;
@@ -81,7 +87,9 @@ export function createStateParts(
   const feed = new ChangeFeed(replica, settings);
   const entitlements = new Entitlements(feed, settings.maxCachedClients, sources);
   const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
-  return { replica, settings, clock, feed, entitlements, maxRecords, owners: createOwners(feed, maxRecords) };
+  const owners = createOwners(feed, maxRecords);
+  const restoreHold = new RestoreHold({ ...node, feed, clock });
+  return { replica, settings, clock, feed, entitlements, maxRecords, owners, restoreHold };
 }
 
 /**
@@ -89,7 +97,7 @@ export function createStateParts(
  * cache that a woken long poll reads must be created before this call.
  */
 export function createCoreParts(state: StateParts, options: CoreOptions = {}): CoreParts {
-  const { replica, settings, clock, feed, entitlements, owners } = state;
+  const { replica, settings, clock, feed, entitlements, owners, restoreHold } = state;
   const { random = Math.random, maxLagOf } = options;
   const catchUpWith = (present: () => Version, catchUpTimeoutMs: number): CatchUp =>
     new CatchUp({ feed, clock, budget: waitBudget(settings), catchUpTimeoutMs, present });
@@ -99,7 +107,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, options.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, maxLagOf });
-  const staleGuard = new StaleGuard({ ...options, freshness, staleness });
+  const staleGuard = new StaleGuard({ ...options, freshness, staleness, restoreHold });
   const barriers = new SharedBarriers({ ...options, freshness, staleness, clock });
   const scheduler = new ReadScheduler({ state: replica.state, feed, clock });
   return {
@@ -122,6 +130,9 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
       maxSentBytes: settings.maxSentBytes,
     }),
     patches: new PatchReader({ replica, feed, feedCatchUp, entitlements }),
+    stop() {
+      for (const part of [feed, staleness, restoreHold, waiters, streams, catchUp, feedCatchUp]) part.stop();
+    },
   };
 }
 

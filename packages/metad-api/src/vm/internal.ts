@@ -20,7 +20,6 @@ export { guestNameOf } from './records/enrollment.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './records/gateway-keys.ts';
 export { GATEWAY_NAME, GATEWAY_PROTOCOL, QUERY_HEADER, UUID } from './records/gateway-protocol.ts';
 export { MEMBER_SCHEMAS } from './records/member-schemas.ts';
-export * from './records/restore-hold.ts';
 export { isStoredReport } from './reports/report-body.ts';
 export { readReporter } from './reports/reporter.ts';
 export { isBootFile } from './request-log/reasons.ts';

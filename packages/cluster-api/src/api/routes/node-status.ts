@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
-import { servingOf, storedCredentials } from '@metad/metad-api/internal';
-import { unconfirmedRestoreIn } from '@metad/metad-api/internal/vm';
+import { servingOf, storedCredentials, unconfirmedRestoreIn } from '@metad/metad-api/internal';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { findExposures } from '../../config/exposures.ts';
 import { manageAddressOf } from '../../config/manage-address.ts';

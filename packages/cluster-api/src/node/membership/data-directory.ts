@@ -11,12 +11,8 @@ import {
   writeDurably,
 } from '@metad/kv-store/internal';
 import { restoredIssuerSettings } from '@metad/kv-store/internal/vm';
-import {
-  restoredGatewayKeys,
-  restoredSessionSettings,
-  UNCONFIRMED_RESTORE,
-  withRestoreHold,
-} from '@metad/metad-api/internal/vm';
+import { UNCONFIRMED_RESTORE, withRestoreHold } from '@metad/metad-api/internal';
+import { restoredGatewayKeys, restoredSessionSettings } from '@metad/metad-api/internal/vm';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../../backup-streams/backup-input.ts';

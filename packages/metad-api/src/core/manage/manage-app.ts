@@ -14,6 +14,7 @@ import { dataTree } from './commands/data-tree.ts';
 import { MAPPING_SCHEMAS, mappingTree } from './commands/mapping-tree.ts';
 import type { TreeKinds } from './commands/tree-commands.ts';
 import { type MetricsPage, nodeRoutes } from './routes/node-routes.ts';
+import { restoreRoute } from './routes/restore-route.ts';
 import { ruleRoutes } from './routes/rule-routes.ts';
 import { treeRoutes } from './routes/tree-routes.ts';
 
@@ -95,6 +96,7 @@ export function createManageApp(options: {
   treeRoutes(app, treeKinds.data, DATA_SCHEMAS, parts);
   treeRoutes(app, treeKinds.mapping, MAPPING_SCHEMAS, parts);
   ruleRoutes(app, parts);
+  restoreRoute(app, parts);
   options.addRoutes?.(app, { treeKinds, hasOwnTokens: () => tokens.length > 0 });
   nodeRoutes(app, parts, metrics);
   return {

@@ -51,8 +51,10 @@ import { Admission, type AdmissionParts } from './admission.ts';
 import type { EventStreams } from './event-stream.ts';
 import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
 import { readWaitStart } from './named-versions.ts';
+import { OpenPermits } from './open-permits.ts';
 import { OpenWait } from './open-wait.ts';
 import { PendingResponse, type ResponseParts } from './pending-response.ts';
+import { Permits } from './permits.ts';
 import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from './request-kinds.ts';
 import { StreamOpener } from './stream-opener.ts';
 
@@ -64,7 +66,9 @@ import { StreamOpener } from './stream-opener.ts';
 const PRESENT_STATE_WAIT_MS = 1000;
 
 /** The optional parts come from features, and `metad-apps.ts` connects them. */
-interface MetadataParts extends AdmissionParts, Omit<ResponseParts, 'crossOrigin'> {
+interface MetadataParts
+  extends AdmissionParts,
+    Omit<ResponseParts, 'crossOrigin' | 'permits' | 'openPermits'> {
   readonly clock: Clock;
   readonly reader: CachedReader;
   readonly patches: PatchReader;
@@ -114,6 +118,7 @@ interface HeldRead extends Read {
  * `onWaitEnd` after a change or a timeout, which continues with step 4.
  */
 export class MetadataApi implements WaitListener<HeldRead> {
+  readonly openPermits: OpenPermits;
   readonly #parts: MetadataParts;
   readonly #freshness: Freshness;
   readonly #reader: CachedReader;
@@ -128,7 +133,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     this.#admission = new Admission(parts);
     this.#streamOpener = new StreamOpener(parts);
     const origins = parts.settings.allowedOrigins;
-    this.#responseParts = { ...parts, crossOrigin: origins.length > 0 ? createCrossOrigin(origins) : null };
+    const crossOrigin = origins.length > 0 ? createCrossOrigin(origins) : null;
+    const permits = new Permits(parts);
+    this.openPermits = new OpenPermits({ ...parts, permits });
+    this.#responseParts = { ...parts, crossOrigin, permits, openPermits: this.openPermits };
   }
 
   /** Responds to one request, in the same turn of the event loop unless it has to wait. Never throws. */
@@ -213,11 +221,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     caller: Caller,
     isStream: boolean,
   ): Answer | Promise<Answer | null> {
-    const { sessions, boots } = this.#parts;
+    const { boots } = this.#parts;
     const { client, path, form, guestAddress, response } = read;
     const { request, query } = response;
-    if (sessions !== undefined && !response.admit(sessions, caller, response.isLinearizable))
-      return this.#problem(this.#freshness.findProblem() ?? sessions.problems.refused, form);
+    const refusal = response.admit(caller, response.isLinearizable);
+    if (refusal !== null) return this.#problem(this.#freshness.findProblem() ?? refusal, form);
     const versions = path === ROOT && query === null && boots?.listVersions(request);
     if (versions) return versions;
     const { namedBy } = caller;

@@ -31,25 +31,23 @@ import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { Caller } from '../view/caller.ts';
 import { FAVICON, SELF } from '../view/mapping.ts';
-import type { ChangeFeed } from '../wait/change-feed.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
 import { readNamedVersions } from './named-versions.ts';
-import { PermitGuard } from './permit-guard.ts';
-import type { PermitEnd, PermitIssuer, PermitWatch } from './permits.ts';
+import type { OpenPermits } from './open-permits.ts';
+import type { Permit, PermitEnd, PermitParts, Permits } from './permits.ts';
 import { isLongPollOrStream } from './request-kinds.ts';
 import type { ObservedRequest, OpenRequest, RequestRecorder } from './request-recorder.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
 /** What all responses of a node share. The optional parts come from features. */
-export interface ResponseParts {
+export interface ResponseParts extends PermitParts {
   readonly transfers: Transfers;
-  readonly feed: ChangeFeed;
   readonly freshness: Freshness;
   /** Null if no web page may read from this node. Most reads then skip the lookup of `Origin`. */
   readonly crossOrigin: CrossOrigin | null;
-  readonly sessions?: PermitIssuer;
-  readonly permits?: PermitWatch;
+  readonly permits: Permits;
+  readonly openPermits: OpenPermits;
   readonly recorder?: RequestRecorder;
   /** Changes a response that the caller's proxy could not forward. */
   readonly adaptForProxy?: (answer: Answer, caller: Caller) => Answer;
@@ -59,7 +57,7 @@ export interface ResponseParts {
  * The state of one request to the metadata port. It sends one `Answer` or one stream, and reports the result to the
  * observer and the request log.
  *
- * It checks the request's `ReadPermit` after the data are read and before they are sent. A permit ends when the request
+ * It checks the request's `Permit` after the data are read and before they are sent. A permit ends when the request
  * needs a new session token, or at a handover: when its address gets another owner. The request is then withdrawn: it
  * gets a refusal instead.
  */
@@ -87,7 +85,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   #copy: ClientCopy | null = null;
   #notEnrolled: { readonly reason: EnrollmentRefusal; readonly fields: readonly string[] } | null = null;
   /** Set when a read is admitted. No data are sent after its permit has ended. */
-  #guard: PermitGuard | null = null;
+  #permit: Permit | null = null;
+  #awaitsBarrier = false;
   #onWithdrawn: ((end: PermitEnd) => void) | null = null;
   #form: Form = PLAIN_TEXT;
   #auditsDenial = false;
@@ -218,16 +217,18 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#auditsDenial = auditsDenial;
   }
 
-  /** Obtains the permit to send data to the caller. Returns false if it is refused. */
-  admit(issuer: PermitIssuer, caller: Caller, awaitsBarrier: boolean): boolean {
-    const permit = issuer.admit(this.request, caller);
-    this.#guard = permit && new PermitGuard(permit, issuer, awaitsBarrier);
-    return permit !== null;
+  /** Obtains the permit to send data to the caller. Returns a problem if it is refused. */
+  admit(caller: Caller, awaitsBarrier: boolean): Problem | null {
+    const permit = this.#parts.permits.issue(this.request, caller);
+    const problem = this.#parts.sessions?.admit(permit) ?? null;
+    if (problem === null) this.#permit = permit;
+    this.#awaitsBarrier = awaitsBarrier;
+    return problem;
   }
 
   /** From now on, the request ends when its address gets another owner. */
   followOwner(): void {
-    this.#guard?.followOwner();
+    this.#permit?.followOwner(this.#parts.owners);
   }
 
   /** Sets the function that ends the long poll of this request when its permit ends. */
@@ -256,7 +257,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   send(answer: Answer | Promise<Answer | null>): void {
     if (answer instanceof Promise) {
       this.sendLater(answer);
-      if (!this.#hasBegun) this.#guard?.start(this.#parts.permits, this);
+      if (!this.#hasBegun) this.#watchPermit();
     } else this.#send(answer);
   }
 
@@ -284,7 +285,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     stream
       .run(sink)
       .finally(() => {
-        this.#guard?.stop();
+        this.#stopWatchingPermit();
         this.#parts.recorder?.release(this);
       })
       .then(
@@ -297,8 +298,21 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       );
   }
 
+  /** Has this request withdrawn as soon as its permit ends. */
+  #watchPermit(): void {
+    if (this.#permit === null) return;
+    // A linearizable read calls `followOwner` after its read barrier, because this node may know only an earlier owner
+    // of the address before that.
+    if (!this.#awaitsBarrier) this.followOwner();
+    this.#parts.openPermits.add(this.#permit, this);
+  }
+
+  #stopWatchingPermit(): void {
+    if (this.#permit?.holder) this.#parts.openPermits.delete(this.#permit);
+  }
+
   #findEnd(): PermitEnd | null {
-    return this.#guard?.findEnd() ?? null;
+    return this.#permit && this.#parts.permits.findEnd(this.#permit);
   }
 
   /**
@@ -306,27 +320,29 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
    * 404, and any other read 404 or 503.
    */
   #refusal(end: PermitEnd): Answer {
-    const { feed, sessions } = this.#parts;
+    const { feed, permits, sessions } = this.#parts;
     const { version } = feed;
-    assert(sessions !== undefined, 'only a request with a permit is withdrawn');
-    if (end === 'tokenNeeded') return errorAnswer(sessions.problems.ended, version);
+    if (end === 'tokenNeeded') {
+      assert(sessions !== undefined, 'only a permit with a token expires');
+      return errorAnswer(sessions.expired, version);
+    }
     const isHeld = isHeldRoute(this.#route);
     this.access = isHeld ? 'changed' : 'none';
     if (isHeld) return problemAnswer(MISSING, this.#form, this.#versionBeforeHandover);
     // The response to any other read must be true at its version. So it is a 404 only if the sender certainly sees
     // nothing at that version. Otherwise the client must repeat the request.
-    const emptyAt = sessions.findVersionWithoutData(this.request);
+    const emptyAt = permits.findVersionWithoutData(this.request);
     return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
   }
 
   get #versionBeforeHandover(): Version {
-    assert(this.#guard !== null, 'only a request with a permit is withdrawn');
-    return this.#guard.versionBeforeHandover;
+    assert(this.#permit !== null, 'only a request with a permit is withdrawn');
+    return this.#permit.validAt;
   }
 
   #send(ready: Answer | null): void {
     if (ready === null || this.#hasBegun) return;
-    this.#guard?.stop();
+    this.#stopWatchingPermit();
     // A failure needs no check of the permit: it shows no data, and the state with the session policy may be
     // unreadable.
     const end = ready.status >= STATUS_OF.clientGone ? null : this.#findEnd();

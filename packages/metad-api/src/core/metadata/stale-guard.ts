@@ -4,6 +4,7 @@ import { type Problem, unavailable } from '../http/problem.ts';
 import { checkInTurn, type Freshness, type FreshnessResult } from '../read/freshness.ts';
 import type { Staleness } from '../read/staleness.ts';
 import type { Caller } from '../view/caller.ts';
+import type { RestoreHold } from './restore-hold.ts';
 
 const UNCONFIRMED = unavailable(
   'this node is stale, so it cannot tell whether this address has a new owner; try another node',
@@ -22,10 +23,9 @@ export interface StaleGuardOptions {
 interface GuardParts extends StaleGuardOptions {
   readonly freshness: Freshness;
   readonly staleness: Staleness;
+  readonly restoreHold: RestoreHold;
   /** Whether more than its address shows that the caller is the machine for which this node has the data. */
   readonly isKnownMachine?: (caller: Caller) => boolean;
-  /** Returns a problem while the state comes from a backup that no admin has confirmed. */
-  readonly findRestoreProblem?: () => Problem | null;
 }
 
 /**
@@ -60,8 +60,8 @@ export class StaleGuard {
    * waits for the confirmation of a restore. This code runs for every read.
    */
   check(request: ApiRequest, caller: Caller): FreshnessResult {
-    const { freshness, staleness, servesStale, isKnownMachine, findRestoreProblem } = this.#parts;
-    const problem = freshness.findLostRows() ?? findRestoreProblem?.();
+    const { freshness, staleness, servesStale, isKnownMachine, restoreHold } = this.#parts;
+    const problem = freshness.findLostRows() ?? restoreHold.findProblem();
     if (problem) return problem;
     const { client, via } = caller;
     // A connection has one machine at its other end, unless that is a proxy. The next owner opens a new connection.
@@ -75,10 +75,9 @@ export class StaleGuard {
   }
 
   async #hold(client: string): Promise<Problem | null> {
-    const { freshness, staleness, onStaleRefusal, findRestoreProblem } = this.#parts;
+    const { freshness, staleness, onStaleRefusal, restoreHold } = this.#parts;
     // The state may have arrived only during the wait, as on a node that is joining.
-    if (freshness.findProblem() === null && (await staleness.confirm()))
-      return findRestoreProblem?.() ?? null;
+    if (freshness.findProblem() === null && (await staleness.confirm())) return restoreHold.findProblem();
     const problem = freshness.findProblem() ?? UNCONFIRMED;
     if (problem === UNCONFIRMED) onStaleRefusal?.(client);
     return problem;

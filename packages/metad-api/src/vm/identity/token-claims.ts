@@ -3,7 +3,7 @@ import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import type { Issuer, SigningAlgorithm } from '@metad/kv-store/internal/vm';
 import { backdatingSeconds } from '../../client/vm/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../../core/http/problem.ts';
-import { UNCONFIRMED_RESTORE, unconfirmedRestoreIn } from '../records/restore-hold.ts';
+import { UNCONFIRMED_RESTORE, unconfirmedRestoreIn } from '../../core/metadata/restore-hold.ts';
 
 /** `POST` creates an identity token here: a JWT that identifies the guest's host. `GET` reads data, like everywhere. */
 export const IDENTITY_PATH = '/identity/token';

@@ -5,6 +5,7 @@ import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf, inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { canonicalAddress } from '../../core/http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
+import type { RestoreHold } from '../../core/metadata/restore-hold.ts';
 import { type Feed, RecordCache } from '../../core/view/record-cache.ts';
 import { Assignments, revisionIn } from './assignments.ts';
 import { accessOf, type GatewayAccess } from './gateway-access.ts';
@@ -26,7 +27,6 @@ import {
   UUID_HEADER,
   VM_HEADER,
 } from './gateway-protocol.ts';
-import type { RestoreHold } from './restore-hold.ts';
 import { createMark } from './tenant-mark.ts';
 import { type Holder, type KnownVm, readHolder, tenantOfVm } from './tenant-rule.ts';
 

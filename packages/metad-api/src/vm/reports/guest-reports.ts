@@ -26,7 +26,6 @@ import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
 import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
-import { type Sessions, TOKEN_NEEDED } from '../sessions/sessions.ts';
 import {
   MAX_BOOT_BYTES,
   MAX_PASSWORD_BYTES,
@@ -87,7 +86,6 @@ interface ReportParts {
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
   readonly callers: Callers;
-  readonly sessions: Sessions;
   readonly networks: Networks;
   readonly transfers: Transfers;
   readonly clock: Clock;
@@ -124,14 +122,14 @@ export class GuestReports {
     const { request, path, query } = response;
     const part = path === null ? null : reportPartAt(request.method, path);
     if (part === null) return null;
-    const { freshness, sessions } = this.#parts;
+    const { freshness } = this.#parts;
     const isPost = request.method === 'POST';
     if (!isPost && request.method !== 'GET' && request.method !== 'HEAD') return null;
     const reporter = this.#findReporter(caller);
     if (reporter === null) return isPost ? refuse(freshness.findProblem() ?? REPORTS_OFF) : null;
     // Only the password needs a session token. `phone_home` can't send one, and must know the instance id instead.
-    if (part === 'password' && !response.admit(sessions, caller, false))
-      return refuse(freshness.findProblem() ?? TOKEN_NEEDED);
+    const refusal = part === 'password' ? response.admit(caller, false) : null;
+    if (refusal !== null) return refuse(freshness.findProblem() ?? refusal);
     return asSecret(
       isPost ? this.#take(request, { caller, reporter, part, query }) : this.#password(request, reporter),
     );

@@ -1,7 +1,7 @@
 import type { ManageParts } from '../../core/manage/base/common.ts';
+import type { RestoreHold } from '../../core/metadata/restore-hold.ts';
 import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
-import type { RestoreHold } from '../records/restore-hold.ts';
 import type { Sessions } from './sessions.ts';
 
 /** What a route needs to find out whether a guest would be admitted. */

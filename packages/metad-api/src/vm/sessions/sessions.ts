@@ -1,18 +1,16 @@
-import type { KeyObject } from 'node:crypto';
-import { type Version, version } from '@metad/kv-store';
+import { version } from '@metad/kv-store';
 import { type Answer, answerOf } from '../../core/http/answer.ts';
 import type { Sender } from '../../core/http/api-request.ts';
 import { badOption, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { PendingResponse } from '../../core/metadata/pending-response.ts';
-import type { PermitEnd, PermitHolder, PermitIssuer, ReadPermit } from '../../core/metadata/permits.ts';
+import { NEVER, type Permit, type TokenCheck } from '../../core/metadata/permits.ts';
 import type { RouteResult } from '../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../core/read/freshness.ts';
 import type { Caller } from '../../core/view/caller.ts';
-import { isSameMachine, type Owner, type Owners, readOwner } from '../../core/view/owners.ts';
+import type { Owner, Owners } from '../../core/view/owners.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
-import { findRange } from '../ranges/find-range.ts';
 import {
   findMode,
   type Mode,
@@ -74,37 +72,6 @@ const FORWARDED_BY_GUEST: Problem = {
   message: 'a forwarded request gets no session token; send it without a proxy',
 };
 
-/**
- * The right of an admitted request to its response. It is checked before each response or event. It ends when a new request
- * like it would be refused, or would be from another guest.
- *
- * An open request keeps the first address lease that it meets, and ends with that lease. A lease lasts while one host
- * has the address. Lease ids never repeat, so an equal id after the read proves that the data are those of the same
- * owner.
- */
-export interface Permit extends ReadPermit {
-  readonly request: Sender;
-  readonly caller: Caller;
-  /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
-  owner: Owner | null | undefined;
-  /**
-   * The text for which the token must be signed: see `subjectOf`. It is set only once, so a long poll with a token from
-   * before the registration of a host goes on.
-   */
-  subject: string | null;
-  /** The key with which the token was verified. */
-  key: KeyObject | null;
-  /** When the token expires, in ms since 1970. `Infinity` if the client needs no token. */
-  expiresAt: number;
-  /** The value of `Sessions.#epoch` at the last check. */
-  checkedEpoch: number;
-  /** The last version at which the permit is known to have been valid. Its end came later. */
-  validAt: Version;
-  end: PermitEnd | null;
-  /** Set by `OpenPermits`, for a request that stays open. */
-  holder: PermitHolder | null;
-}
-
 interface SessionParts {
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
@@ -115,8 +82,6 @@ interface SessionParts {
   readonly now: () => number;
 }
 
-const NEVER = Number.POSITIVE_INFINITY;
-
 /** The reads without a valid token, by mode. */
 export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
 
@@ -125,11 +90,11 @@ export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
  * GET can't get a token, because that takes a PUT with a header. Nothing is stored for a token: any node checks it with
  * the key in the replicated state.
  *
- * `admit` checks each read and gives it a `Permit`. A client's `Mode` says whether it needs a token. The modes are read
+ * `admit` checks each read. A client's `Mode` says whether it needs a token. The modes are read
  * from the state once per version, and a client with the mode `off` costs nothing more.
  */
-export class Sessions implements PermitIssuer {
-  readonly problems = { refused: TOKEN_NEEDED, ended: PERMIT_ENDED };
+export class Sessions implements TokenCheck {
+  readonly expired = PERMIT_ENDED;
   readonly clientsWithoutToken = new RecentClients();
   readonly #feed: ChangeFeed;
   readonly #parts: SessionParts;
@@ -142,8 +107,6 @@ export class Sessions implements PermitIssuer {
   #stamp = '';
   /** While no host has a mode, a plain read needs no look-up of its host. */
   #hasHostModes = false;
-  /** Grows with each new state. A permit that was checked in an earlier epoch must be checked again. */
-  #epoch = 0;
   /** The version up to which `#policy` is known to be current. */
   #readAt = version(0);
   #mustRead = true;
@@ -155,11 +118,6 @@ export class Sessions implements PermitIssuer {
       // A replaced state may have another policy at the same version.
       if (changes.some((change) => change.type === 'reset')) this.#mustRead = true;
     });
-  }
-
-  /** The time by which tokens expire, in ms since 1970. */
-  now(): number {
-    return this.#parts.now();
   }
 
   get policy(): SessionPolicy {
@@ -177,26 +135,13 @@ export class Sessions implements PermitIssuer {
     return this.#modeOf({ client });
   }
 
-  /** Checks a new read, and counts it if it has no valid token. Returns its permit, or null if it must be refused. */
-  admit(request: Sender, caller: Caller): Permit | null {
+  /** Checks a new read, and counts it if it has no valid token. */
+  admit(permit: Permit): Problem | null {
     this.#refresh();
-    const { client, owner, namedAt: validAt = this.#readAt } = caller;
-    // If the caller was identified in an older state, the permit starts as unchecked: every epoch is above 0.
-    const checkedEpoch = validAt === this.#readAt ? this.#epoch : 0;
-    const permit: Permit = {
-      request,
-      caller,
-      owner,
-      subject: null,
-      key: null,
-      expiresAt: NEVER,
-      checkedEpoch,
-      validAt,
-      end: null,
-      holder: null,
-    };
+    const { request, caller } = permit;
+    const { client } = caller;
     const mode = this.#modeOf(caller);
-    if (mode === 'off') return permit;
+    if (mode === 'off') return null;
     const expiresAt =
       mode === 'required'
         ? this.#verify(permit)
@@ -206,39 +151,14 @@ export class Sessions implements PermitIssuer {
       if (client !== null) this.clientsWithoutToken.add(client);
     }
     // 0 means no valid token. Only the mode `required` stores that in the permit, so `reported` lets the read pass.
-    return permit.expiresAt === 0 ? null : permit;
+    return permit.expiresAt === 0 ? TOKEN_NEEDED : null;
   }
 
-  /** Ties a permit to the owner of its address or, if it is free, to the next owner. Every request that stays open needs this. */
-  follow(permit: Permit): void {
-    const { client } = permit.caller;
-    if (client !== null) permit.owner ??= this.#parts.owners.get(client);
-  }
-
-  /**
-   * Returns why the permit has ended, or null if the request may still get data. Call it after the data are read: it
-   * then checks against a state that is at least as new as the data.
-   */
-  findEnd(permit: Permit): PermitEnd | null {
+  /** Verifies the token again if the mode or the key is new. */
+  recheck(permit: Permit): void {
     this.#refresh();
-    if (permit.end === null && permit.checkedEpoch !== this.#epoch) this.#recheck(permit);
-    if (permit.expiresAt !== NEVER && this.now() >= permit.expiresAt) permit.end ??= 'tokenNeeded';
-    return permit.end;
-  }
-
-  /** The present version, if a new request of this sender would certainly see nothing at it. Otherwise null. */
-  findVersionWithoutData(request: Sender): Version | null {
-    const namedAt = this.#feed.version;
-    const { client } = this.#parts.callers.identify(request);
-    return this.#feed.read((view, version) => {
-      const source = client && (readOwner(view, client) ?? findRange(view.registry(), client));
-      return source === null && version === namedAt ? version : null;
-    });
-  }
-
-  /** Makes `findEnd` check each permit again, as a new state does. */
-  invalidateChecks(): void {
-    this.#epoch += 1;
+    if (this.#modeOf(permit.caller) !== 'required') permit.expiresAt = NEVER;
+    else if (permit.expiresAt === NEVER || permit.key !== this.#policy.key) this.#verify(permit);
   }
 
   route({ request, path }: PendingResponse, caller: Caller): RouteResult {
@@ -266,34 +186,9 @@ export class Sessions implements PermitIssuer {
     if (client === null || !this.#parts.callers.isFromClientItself(request, caller))
       return refuse(caller.via === 'gateway' ? FORWARDED_BY_GUEST : FORWARDED);
     const subject = subjectOf(client, this.#parts.owners.get(client));
-    const body = makeToken(key, { client: subject, expiresAt: this.now() + seconds * 1000 });
+    const body = makeToken(key, { client: subject, expiresAt: this.#parts.now() + seconds * 1000 });
     const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
-  }
-
-  /**
-   * Checks a permit against a new state: first the owner of its address, then its token if the mode or the key is new.
-   */
-  #recheck(permit: Permit): void {
-    permit.checkedEpoch = this.#epoch;
-    permit.end = this.#findNewOwner(permit);
-    if (permit.end !== null) return;
-    permit.validAt = this.#readAt;
-    if (this.#modeOf(permit.caller) !== 'required') permit.expiresAt = NEVER;
-    else if (permit.expiresAt === NEVER || permit.key !== this.#policy.key) this.#verify(permit);
-  }
-
-  #findNewOwner(permit: Permit): PermitEnd | null {
-    const { client, namedBy } = permit.caller;
-    const { callers, owners } = this.#parts;
-    if (namedBy !== undefined && callers.identify(permit.request).client !== client) return 'handover';
-    if (client === null || permit.owner === undefined) return null;
-    const now = owners.get(client);
-    if (permit.owner !== null && !isSameMachine(permit.owner, now)) return 'handover';
-    // The first owner of a NIC may be the enrolled host of another VM.
-    if (permit.owner === null && now !== null && callers.identify(permit.request).refusal) return 'handover';
-    permit.owner = now ?? permit.owner;
-    return null;
   }
 
   /**
@@ -302,7 +197,8 @@ export class Sessions implements PermitIssuer {
    */
   #verify(permit: Permit): number {
     const { client } = permit.caller;
-    this.follow(permit);
+    permit.followOwner(this.#parts.owners);
+    // The subject is set only once, so a long poll with a token from before the registration of a host goes on.
     permit.subject ??= client && subjectOf(client, permit.owner ?? null);
     permit.key = this.#policy.key;
     permit.expiresAt = this.#tokenExpiry(permit.request, permit.subject);
@@ -313,7 +209,7 @@ export class Sessions implements PermitIssuer {
   #tokenExpiry(request: Sender, subject: string | null): number {
     const { key } = this.#policy;
     if (subject === null || key === null) return 0;
-    const now = this.now();
+    const now = this.#parts.now();
     for (const name of TOKEN_HEADERS) {
       const token = request.header(name);
       if (token === undefined || !isValidToken(token, key, { client: subject, now })) continue;
@@ -339,7 +235,6 @@ export class Sessions implements PermitIssuer {
       this.#hasHostModes = view.registry().names('session', { limit: 1 }).length > 0;
       this.#readAt = version;
       this.#mustRead = false;
-      this.#epoch += 1;
     });
   }
 }

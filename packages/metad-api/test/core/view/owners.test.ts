@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { Sessions } from '../../../src/vm/sessions/sessions.ts';
+import { Permits } from '../../../src/core/metadata/permits.ts';
 import { keyOf, makeToken } from '../../../src/vm/sessions/token.ts';
 import { writeMany } from '../../support/large-tree.ts';
 import { ADDRESS, SECRET_PATH, TenantNode } from '../../support/tenant-node.ts';
@@ -145,7 +145,7 @@ test('a write of a host checks no open request of other hosts', async () => {
   const node = await openNode();
   await node.hold(WAIT, GUEST);
   await node.register('first', '10.0.0.6');
-  const findEnd = vi.spyOn(Sessions.prototype, 'findEnd');
+  const findEnd = vi.spyOn(Permits.prototype, 'findEnd');
   await node.register('second', '10.0.0.6', { takeOver: true });
   expect(findEnd).not.toHaveBeenCalled();
   findEnd.mockRestore();

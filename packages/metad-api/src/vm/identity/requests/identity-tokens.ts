@@ -13,6 +13,7 @@ import {
 import { readBody } from '../../../core/http/read-body.ts';
 import type { Transfers } from '../../../core/http/transfers.ts';
 import type { PendingResponse } from '../../../core/metadata/pending-response.ts';
+import { Permit } from '../../../core/metadata/permits.ts';
 import { RateLimiter } from '../../../core/metadata/rate-limiter.ts';
 import { asSecret, type RouteResult } from '../../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
@@ -23,7 +24,7 @@ import type { Caller } from '../../../core/view/caller.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';
-import { type Sessions, TOKEN_NEEDED } from '../../sessions/sessions.ts';
+import type { Sessions } from '../../sessions/sessions.ts';
 import { AUDIENCE } from '../host-identity.ts';
 import { ALGORITHM } from '../issuer.ts';
 import { IDENTITY_PATH, NO_IDENTITY, type TokenSigner } from '../token-claims.ts';
@@ -99,7 +100,8 @@ export class IdentityTokens {
     const { client } = callerNow;
     const binding = this.#bindingOf(callerNow);
     if (client !== caller.client || binding?.tenure !== bindingAtArrival?.tenure) return refuse(REASSIGNED);
-    if (sessions.admit(request, callerNow) === null) return refuse(TOKEN_NEEDED);
+    const refusal = sessions.admit(new Permit(request, callerNow, feed.version));
+    if (refusal !== null) return refuse(refusal);
     if (client === null || binding === undefined) return refuse(NO_IDENTITY);
     const { algorithms }: Issuer = JSON.parse(stored);
     const { audience, algorithm = algorithms[0] } = body.value;

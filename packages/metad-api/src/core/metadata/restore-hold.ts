@@ -39,13 +39,18 @@ export function withRestoreHold(
   return [...others, [HOLD_SETTING, new Map(before).get(HOLD_SETTING) ?? JSON.stringify(backup)]];
 }
 
-interface HoldParts {
+export interface RestoreHoldOptions {
+  /** Whether this node confirms a restore of the cluster by itself. Default: false. */
+  readonly trustsBackup?: boolean | undefined;
+  /** Called the first time that this node refuses a client because the restore of the cluster is not confirmed. */
+  readonly onUnconfirmedRestore?: (message: string) => void;
+  readonly onError?: (error: unknown, requestId: string) => void;
+}
+
+interface HoldParts extends RestoreHoldOptions {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly clock: Clock;
-  readonly trustsBackup?: boolean | undefined;
-  readonly onUnconfirmedRestore?: (message: string) => void;
-  readonly onError?: (error: unknown, requestId: string) => void;
 }
 
 /**

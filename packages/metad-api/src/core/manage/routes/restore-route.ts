@@ -5,7 +5,7 @@ import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/writ
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs } from '../../../core/routing/schemas.ts';
-import { CONFIRM_RESTORE } from '../../../vm/records/restore-hold.ts';
+import { CONFIRM_RESTORE } from '../../metadata/restore-hold.ts';
 
 /** `/v1/restore-hold`: see `RestoreHold`. The status of a node shows whether the cluster has a hold. */
 export function restoreRoute(app: PortApp, parts: ManageParts): void {

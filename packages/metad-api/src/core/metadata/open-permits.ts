@@ -1,12 +1,10 @@
 import type { Change } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { Groups } from '../../core/compact-set.ts';
-import type { PermitHolder, PermitWatch } from '../../core/metadata/permits.ts';
 import { scheduler } from '../../core/scheduler.ts';
-import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
-import type { SessionPolicy } from './policy.ts';
-import type { Permit, Sessions } from './sessions.ts';
+import { clusterTimeOf } from '../replica.ts';
+import type { Permit, PermitHolder, PermitParts, Permits } from './permits.ts';
 
 /** How often expiry is polled. It is not scheduled, because tokens expire by the cluster's time, which can jump. */
 const SWEEP_EVERY_MS = 100;
@@ -14,9 +12,8 @@ const SWEEP_EVERY_MS = 100;
 /** Each check may verify a signature and write a response. */
 const MAX_CHECKS_PER_TASK = 64;
 
-interface PermitParts {
-  readonly sessions: Sessions;
-  readonly feed: ChangeFeed;
+interface OpenParts extends PermitParts {
+  readonly permits: Permits;
   readonly clock: Clock;
 }
 
@@ -27,8 +24,8 @@ interface PermitParts {
  *
  * Safety does not depend on this class: each holder checks its permit before it sends anything.
  */
-export class OpenPermits implements PermitWatch {
-  readonly #parts: PermitParts;
+export class OpenPermits {
+  readonly #parts: OpenParts;
   /** By client, so that a change of one client costs the others nothing. */
   readonly #permits = new Groups<string | null, Permit>();
   /**
@@ -39,15 +36,17 @@ export class OpenPermits implements PermitWatch {
   /** The permits that must be checked again. This may take several tasks of the scheduler. */
   readonly #toRecheck = new Set<Permit>();
   /** The policy for which all permits were last marked for a check. */
-  #policy: SessionPolicy | null = null;
+  #policy: object | undefined;
   /** The next sweep is due at this time, in ms since 1970. */
   #nextExpiry = Number.POSITIVE_INFINITY;
   #isChecking = false;
   #stopTimer: (() => void) | null = null;
 
-  constructor(parts: PermitParts) {
+  constructor(parts: OpenParts) {
     this.#parts = parts;
     parts.feed.listen((changes) => {
+      // A replaced state may have other owners, or another policy, at the same version.
+      if (changes.some(({ type }) => type === 'reset')) parts.permits.invalidateChecks();
       if (!this.#permits.isEmpty) this.#onChanges(changes);
     });
   }
@@ -67,7 +66,7 @@ export class OpenPermits implements PermitWatch {
 
   /** Checks all permits again. Call it after a change of trust that is not in the state, such as new Neutron secrets. */
   recheckAll(): void {
-    this.#parts.sessions.invalidateChecks();
+    this.#parts.permits.invalidateChecks();
     for (const client of this.#permits.keys()) this.#markForRecheck(client);
     if (!this.#isChecking) this.#check();
   }
@@ -85,7 +84,7 @@ export class OpenPermits implements PermitWatch {
    */
   #onChanges(changes: readonly Change[]): void {
     if (changes.every(({ type }) => type === 'data' || type === 'lease')) return;
-    const { policy } = this.#parts.sessions;
+    const policy = this.#parts.sessions?.policy;
     const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
     this.#policy = policy;
     const networks = new Set(changes.flatMap((change) => (change.type === 'network' ? change.hosts : [])));
@@ -116,7 +115,7 @@ export class OpenPermits implements PermitWatch {
   }
 
   #sweepIfDue(): void {
-    const now = this.#parts.sessions.now();
+    const now = clusterTimeOf(this.#parts.replica);
     if (!this.#permits.isEmpty && now < this.#nextExpiry) return;
     this.#forgetExpiry();
     for (const client of this.#permits.keys()) {
@@ -134,7 +133,7 @@ export class OpenPermits implements PermitWatch {
       checks += 1;
       if (checks > MAX_CHECKS_PER_TASK) break;
       this.#toRecheck.delete(permit);
-      const end = this.#parts.sessions.findEnd(permit);
+      const end = this.#parts.permits.findEnd(permit);
       if (end === null) this.#watchExpiry(permit);
       else {
         this.delete(permit);
