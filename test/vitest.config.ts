@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { isLong, isShortPass, SHORT_PASS } from './runner/effort.ts';
+import { LongestFirst } from './runner/longest-first.ts';
+import { MAX_FILES, MIN_FILES, pacedPool } from './runner/paced-pool.ts';
 import { SLOW_IN_PACKAGES, UNIT_TESTS } from './runner/parts.ts';
 
 // A terminal that is set up for a cluster, as in the README, must not direct the tests to it.
@@ -51,7 +53,7 @@ const PROJECTS: TestProjectInlineConfiguration[] = [
       ...SHARED_PROCESS,
       name: 'processes',
       include: ['test/**/*.test.ts'],
-      exclude: ['test/system/**', ...SHORT_PASS.alone],
+      exclude: ['test/system/**', ...SHORT_PASS.alone, ...(isShortPass ? SHORT_PASS.files : [])],
     },
   },
   {
@@ -65,9 +67,12 @@ const PROJECTS: TestProjectInlineConfiguration[] = [
   },
 ];
 
+const SHORT_PASS_ENV = { TEST_SHORT_PASS: isShortPass ? '1' : '' };
+
+/** Its name sorts first, because its files take the longest. */
 const SHORT_PASS_PROJECT: TestProjectInlineConfiguration = {
   extends: true,
-  test: { ...SHARED_PROCESS, name: 'short pass', include: SHORT_PASS.files },
+  test: { ...SHARED_PROCESS, name: 'long tests', include: SHORT_PASS.files, env: SHORT_PASS_ENV },
 };
 
 /** Runs after the others, one file at a time. */
@@ -77,6 +82,7 @@ const ALONE: TestProjectInlineConfiguration = {
     ...SHARED_PROCESS,
     name: 'alone',
     include: SHORT_PASS.alone,
+    env: SHORT_PASS_ENV,
     maxWorkers: 1,
     sequence: { groupOrder: 1 },
   },
@@ -96,16 +102,20 @@ export default defineConfig({
     expect: { poll: { timeout: 30_000 } },
     env: {
       TMPDIR: dataFolder(),
+      // Only the projects with `SHORT_PASS_ENV` run long tests in the short pass.
+      TEST_SHORT_PASS: '',
       // Otherwise metadctl would read the contexts in the developer's home directory.
       METADCTL_CONFIG: '/dev/null',
       // Otherwise each thread and script that runs from the sources would strip their types again.
       NODE_COMPILE_CACHE: fileURLToPath(new URL('../node_modules/.cache/compiled', import.meta.url)),
     },
-    pool: 'forks',
-    // May exceed the number of processors, because many tests wait for an election or a start.
-    maxWorkers: 4,
+    // Each worker loads the sources again, so only the longest run has workers in reserve.
+    ...(isShortPass
+      ? { pool: pacedPool(), maxWorkers: MAX_FILES }
+      : { pool: 'forks', maxWorkers: MIN_FILES }),
+    sequence: { sequencer: LongestFirst },
     // `minimal` prints only failures, each with what its test has logged.
     reporters: ['minimal', './test/runner/progress-reporter.ts', './test/runner/summary-reporter.ts'],
-    projects: [...(isShortPass ? [SHORT_PASS_PROJECT] : PROJECTS), ALONE],
+    projects: [...(isShortPass ? [SHORT_PASS_PROJECT] : []), ...PROJECTS, ALONE],
   },
 });

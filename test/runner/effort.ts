@@ -9,8 +9,8 @@ export function seeds(count: number): number[] {
   return Array.from({ length: count }, (_, i) => (SEED - 1) * count + i + 1).map((seed) => seed % 2 ** 31);
 }
 
-/** Set for the part `short-pass` of `npm run test:all`: the long tests of `SHORT_PASS` run, with few seeds and rounds. */
-export const isShortPass = process.env.TEST_SHORT_PASS !== undefined;
+/** Set by `npm run test:all`, only for the files of `SHORT_PASS`: their long tests run, with few seeds and rounds. */
+export const isShortPass = Boolean(process.env.TEST_SHORT_PASS);
 
 /** The kinds that only long tests have. `.ci/run` fails if a file that has only long tests is missing here. */
 export const SHORT_PASS = {

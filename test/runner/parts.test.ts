@@ -3,17 +3,19 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { read } from '../manual/markdown.ts';
-import { PARTS, ROOT, SLOW_IN_PACKAGES, UNPACKAGED_PROGRAMS } from './parts.ts';
+import { PARTS, ROOT, SHORT_PASS_FILES, SLOW_IN_PACKAGES, UNPACKAGED_PROGRAMS } from './parts.ts';
 
 const RUN = join(ROOT, 'test/runner/run.ts');
 
-test.for(['all', 'long'] as const)('each file that Vitest knows is in one part of test:%s', (suite) => {
-  const { TEST_SHORT_PASS: _, ...env } = process.env;
+test.for([
+  { suite: 'all', TEST_SHORT_PASS: '1' },
+  { suite: 'long', TEST_SHORT_PASS: '' },
+] as const)('each file that Vitest knows is in one part of test:$suite', ({ suite, TEST_SHORT_PASS }) => {
   const words = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
   const listed: { file: string }[] = JSON.parse(
     execFileSync(process.execPath, [...words, '--config', 'test/vitest.config.ts'], {
       cwd: ROOT,
-      env,
+      env: { ...process.env, TEST_SHORT_PASS },
       encoding: 'utf8',
     }),
   );
@@ -27,6 +29,11 @@ test('each slow test still has its name, so none has slipped into `npm test`', (
     return names.split(',').map((name) => before + name + after);
   });
   expect(patterns.filter((pattern) => globSync(pattern, { cwd: ROOT }).length === 0)).toEqual([]);
+});
+
+test('the short pass has only files of the topics, because test:all runs them together', () => {
+  const earlier = ['main', 'broad'].flatMap((part) => PARTS.all.get(part) ?? []);
+  expect(SHORT_PASS_FILES.filter((file) => earlier.includes(file))).toEqual([]);
 });
 
 test('no part is empty, which would make it run all files', () => {

@@ -1,6 +1,7 @@
 import { globSync } from 'node:fs';
 import { basename, matchesGlob } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { SHORT_PASS } from './effort.ts';
 
 // Which test files each command runs. Patterns begin at the top of the repository, and lack `.test.ts`.
 
@@ -87,6 +88,20 @@ const MAIN = [
   ...NAMED_IN_MAIN.map((name) => `${name}.test.ts`),
 ];
 
+export const SHORT_PASS_FILES = find(...SHORT_PASS.files, ...SHORT_PASS.alone);
+
+/** The files that take a minute or more. They begin first, in this order, so that none runs alone at the end. */
+export const LONGEST = [
+  '**/rollout.model',
+  '**/*.model',
+  'test/integrations/{go,provider}',
+  'test/console/flows',
+  'test/simulation/node/{seeds,mutants/caught}',
+  'test/faults/{guests,kill-loop,waits,handovers/handovers,flips/flipped-rows}',
+  'test/installation/{libraries,fresh-clone}',
+  'test/e2e/setup/*',
+].map((pattern) => `${pattern}.test.ts`);
+
 /** The parts after `main`. `broad` has all else that needs no real node, and real nodes for each main path. */
 const FOR_EACH_CHANGE: Patterns = {
   broad: [
@@ -106,6 +121,7 @@ const FOR_EACH_CHANGE: Patterns = {
     'test/e2e/metadctl/host',
     'test/e2e/examples/tours',
     'test/e2e/security/credentials',
+    'test/e2e/upgrades/previous-leader',
   ],
   api: ['test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
   console: ['test/console/**/*'],

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PARTS, type Parts, ROOT, UNPACKAGED_PROGRAMS } from './parts.ts';
+import { PARTS, type Parts, ROOT, SHORT_PASS_FILES, UNPACKAGED_PROGRAMS } from './parts.ts';
 import { showProgress } from './progress-reporter.ts';
 
 // The command lines of `npm test`, `test:all`, `test:long` and `test:system`.
@@ -45,21 +45,23 @@ function forEachChange(): Suite {
   const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const oldest = `node@${engines.node.replace('>=', '')}.0`;
   const main: Run = { command: ['npm', 'test'] };
-  const shortPass: Run = { command: [process.execPath, ...vitest([])], env: { TEST_SHORT_PASS: '1' } };
+  const withShortPass = (files: readonly string[]): Run => ({
+    command: [process.execPath, ...vitest(files)],
+    env: { TEST_SHORT_PASS: '1' },
+  });
   const first = [...MAIN_FILES, ...BROAD_FILES];
   const rest = [...PARTS.all.values()].flat().filter((file) => !first.includes(file));
   return {
     parts: runsOf(PARTS.all, {})
       .set('main', main)
-      .set('short-pass', shortPass)
+      .set('short-pass', withShortPass(SHORT_PASS_FILES))
       .set('oldest-node', { command: ['npx', '--yes', '--package', oldest, 'node', ...vitest(first)] }),
-    // In one run, the topics fill each other's gaps.
+    // In one run, the topics and the short pass fill each other's gaps.
     whole: new Map<string, Run>([
       ['main', main],
-      // It fills Go's build cache for the topics, and keeps the models' load away from their nodes.
+      // It builds the Go programs and the previous release for the topics, and keeps the models' load away from their nodes.
       ['broad', { command: [process.execPath, ...vitest(BROAD_FILES)] }],
-      ['topics', { command: [process.execPath, ...vitest(rest)] }],
-      ['short-pass', shortPass],
+      ['topics and short-pass', withShortPass(rest)],
     ]),
   };
 }
