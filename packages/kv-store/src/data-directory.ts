@@ -10,6 +10,7 @@ import {
   positionFromLog,
   removePlaceholdersExcept,
 } from './damaged-state.ts';
+import { closing } from './files/closing.ts';
 import { HAS_URIS, refuseLink, uriOf, withIndexInMemory } from './files/database.ts';
 import {
   copyPrivately,
@@ -227,10 +228,10 @@ export function appliedInMainFile(stateFile: string): number {
  * read-only, so it runs no checkpoint. It stays open meanwhile, so that SQLite recovers the write-ahead log only once.
  */
 export function withApplied<T>(stateFile: string, use: (applied: LogId | null) => T): T {
-  let db: Database.Database | undefined;
+  using connections = new DisposableStack();
   let applied: LogId | null;
   try {
-    db = new Database(stateFile, { readonly: true, fileMustExist: true });
+    const db = connections.use(closing(new Database(stateFile, { readonly: true, fileMustExist: true })));
     const position = readPosition(stateFile, db);
     checkSeal(stateFile, db, position);
     applied = position.applied;
@@ -238,11 +239,7 @@ export function withApplied<T>(stateFile: string, use: (applied: LogId | null) =
     // Opening the state for writing reports the damage.
     applied = null;
   }
-  try {
-    return use(applied);
-  } finally {
-    db?.close();
-  }
+  return use(applied);
 }
 
 /**

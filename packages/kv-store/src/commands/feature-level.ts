@@ -130,7 +130,7 @@ export const MIN_FEATURE_LEVEL = 9;
 
 /**
  * The highest level that this release supports. Raise it for a new feature, unless no release has this level yet. A new
- * command also needs a row in command-table.ts and in command-layouts.ts. Tests replace this value.
+ * command also needs a code and a layout: see command-table.ts. Tests replace this value.
  */
 export const MAX_FEATURE_LEVEL = 10;
 

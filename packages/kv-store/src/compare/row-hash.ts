@@ -8,6 +8,7 @@ import {
   READ_POSITION,
 } from '../apply/tables/position.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
+import { closing } from '../files/closing.ts';
 import { findPageDamage } from '../files/database.ts';
 import { setPragmas } from '../files/pragmas.ts';
 import { findSchemaDamage } from '../files/schema.ts';
@@ -43,7 +44,7 @@ const CACHE_KIB = 8 * 1024;
 export function hashState(file: string, onPinned: () => void = () => undefined): RowHash {
   return namingFile(file, () => {
     // A new connection has no cached pages, so it reads what the file has now.
-    const db = new Database(file, { readonly: true, fileMustExist: true, timeout: 5000 });
+    using db = closing(new Database(file, { readonly: true, fileMustExist: true, timeout: 5000 }));
     try {
       setPragmas(db, `cache_size = -${CACHE_KIB}`);
       // The first read determines the rows that the transaction sees.
@@ -55,8 +56,6 @@ export function hashState(file: string, onPinned: () => void = () => undefined):
       if (!(error instanceof Database.SqliteError && CONTENT_ERROR.test(error.code))) throw error;
       // The message may quote bytes of the file.
       return { type: 'damaged', reason: `SQLite cannot read its tables (${error.code})` };
-    } finally {
-      db.close();
     }
   });
 }

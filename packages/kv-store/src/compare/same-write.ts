@@ -1,4 +1,5 @@
 import { version } from '../commands/version.ts';
+import { closing } from '../files/closing.ts';
 import { StateDatabase } from '../state/state-database.ts';
 
 /**
@@ -8,16 +9,12 @@ import { StateDatabase } from '../state/state-database.ts';
 export function hasWriteOf(file: string, other: string, at: number): boolean | null {
   if (at === 0) return true;
   const [mine, theirs] = [file, other].map((one) => {
-    const state = StateDatabase.open(one);
-    try {
-      return state.read((view) => {
-        if (view.version() < at) return 'missing';
-        const [write] = view.history({ before: version(at), limit: 1 });
-        return write && `${write.version} ${write.time} ${write.author}`;
-      });
-    } finally {
-      state.close();
-    }
+    using state = closing(StateDatabase.open(one));
+    return state.read((view) => {
+      if (view.version() < at) return 'missing';
+      const [write] = view.history({ before: version(at), limit: 1 });
+      return write && `${write.version} ${write.time} ${write.author}`;
+    });
   });
   return mine !== 'missing' && (mine && theirs ? mine === theirs : null);
 }

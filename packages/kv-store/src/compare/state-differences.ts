@@ -7,6 +7,7 @@ import {
 } from '../apply/tables/position.ts';
 import { UNDO_LEVEL } from '../commands/feature-level.ts';
 import type { Version } from '../commands/version.ts';
+import { closing } from '../files/closing.ts';
 import { decoding, namingFile, StoreError } from '../files/store-error.ts';
 import { type ComparedTable, comparedTables } from './compared-tables.ts';
 import { type Cause, type DifferingRow, type Side, WritesBetween } from './writes-between.ts';
@@ -42,21 +43,15 @@ export function findDifferences(
   limit: number,
   { ignoresVersions = false } = {},
 ): StateDifferences {
-  const db = namingFile(
-    files[0],
-    () => new Database(files[0], { readonly: true, fileMustExist: true }),
-    ADVICE,
+  using db = closing(
+    namingFile(files[0], () => new Database(files[0], { readonly: true, fileMustExist: true }), ADVICE),
   );
-  try {
-    // The first file is read before the second is attached, so that an error reports the right file.
-    namingFile(files[0], () => db.exec('SELECT 1 FROM state'), ADVICE);
-    namingFile(files[1], () => db.prepare('ATTACH ? AS second').run(files[1]), ADVICE);
-    db.exec('BEGIN');
-    const sides = [readSide(db, files[0], 'main'), readSide(db, files[1], 'second')] as const;
-    return namingFile(files.join(' or '), () => compare(db, sides, limit, ignoresVersions), ADVICE);
-  } finally {
-    db.close();
-  }
+  // The first file is read before the second is attached, so that an error reports the right file.
+  namingFile(files[0], () => db.exec('SELECT 1 FROM state'), ADVICE);
+  namingFile(files[1], () => db.prepare('ATTACH ? AS second').run(files[1]), ADVICE);
+  db.exec('BEGIN');
+  const sides = [readSide(db, files[0], 'main'), readSide(db, files[1], 'second')] as const;
+  return namingFile(files.join(' or '), () => compare(db, sides, limit, ignoresVersions), ADVICE);
 }
 
 function readSide(db: Database.Database, file: string, schema: string): Side {

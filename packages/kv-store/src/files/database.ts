@@ -2,6 +2,7 @@ import { accessSync, constants, lstatSync, readlinkSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { assert } from '@metad/raft-core';
 import Database from 'better-sqlite3';
+import { closing } from './closing.ts';
 import { createPrivately } from './durable-file.ts';
 import { type Pragma, setPragmas } from './pragmas.ts';
 import { findSchemaDamage, type Schema } from './schema.ts';
@@ -156,18 +157,15 @@ export function refuseLink(file: string): void {
 
 /** Throws a StoreError `locked` if another connection has an exclusive lock on the database. Changes no file. */
 export function refuseLocked(file: string): void {
-  let db: Database.Database | undefined;
   try {
     namingFile(file, () => {
-      db = new Database(file, { readonly: true, timeout: 0 });
+      using db = closing(new Database(file, { readonly: true, timeout: 0 }));
       // A read-only connection cannot get an exclusive lock, so it fails before it touches the write-ahead log.
       setPragmas(db, 'locking_mode = EXCLUSIVE');
       db.pragma('user_version', { simple: true });
     });
   } catch (error) {
     if (error instanceof StoreError && error.code === 'locked') throw error;
-  } finally {
-    db?.close();
   }
 }
 

@@ -1,4 +1,5 @@
 import Database from 'better-sqlite3';
+import { closing } from './closing.ts';
 import { setPragmas } from './pragmas.ts';
 
 /*
@@ -48,16 +49,12 @@ function readSchema(db: Database.Database, schema: string): SchemaRow[] {
 export function ownDefinitions(db: Database.Database, format: Schema, schema = 'main'): Definitions {
   const names = readSchema(db, schema).map(({ name }) => String(name).toLowerCase());
   const expected = new Set([...names, ...(format.neededAdditions?.(db, schema) ?? [])]);
-  const model = new Database(':memory:');
-  try {
-    model.exec(format.ddl);
-    for (const name of new Set([...Object.keys(format.additions), ...names]))
-      if (expected.has(name)) model.exec(format.additions[name] ?? format.passingTable?.(name) ?? '');
-    format.addColumns?.(model, db, schema);
-    return new Map(readSchema(model, 'main').flatMap(({ name, sql }) => (sql === null ? [] : [[name, sql]])));
-  } finally {
-    model.close();
-  }
+  using model = closing(new Database(':memory:'));
+  model.exec(format.ddl);
+  for (const name of new Set([...Object.keys(format.additions), ...names]))
+    if (expected.has(name)) model.exec(format.additions[name] ?? format.passingTable?.(name) ?? '');
+  format.addColumns?.(model, db, schema);
+  return new Map(readSchema(model, 'main').flatMap(({ name, sql }) => (sql === null ? [] : [[name, sql]])));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events';
 import { constants, getPriority, setPriority } from 'node:os';
 import { extname } from 'node:path';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
@@ -62,21 +63,16 @@ export async function runInWorker<T>(
     workerData: worker.input,
     resourceLimits: JOB_HEAP,
   });
-  const abort = () => void thread.terminate();
-  signal.addEventListener('abort', abort);
-  try {
-    const result = await new Promise<JobResult<T>>((resolve, reject) => {
-      thread.once('message', resolve);
-      thread.once('error', reject);
-      thread.once('exit', (code) => {
-        reject(signal.aborted ? signal.reason : new Error(`${worker.name} ended with exit code ${code}`));
-      });
+  using _listener = addAbortListener(signal, () => void thread.terminate());
+  const result = await new Promise<JobResult<T>>((resolve, reject) => {
+    thread.once('message', resolve);
+    thread.once('error', reject);
+    thread.once('exit', (code) => {
+      reject(signal.aborted ? signal.reason : new Error(`${worker.name} ended with exit code ${code}`));
     });
-    if (result.type === 'failed') throw new StoreError(result.code, result.message, result);
-    return result.value;
-  } finally {
-    signal.removeEventListener('abort', abort);
-  }
+  });
+  if (result.type === 'failed') throw new StoreError(result.code, result.message, result);
+  return result.value;
 }
 
 /**

@@ -1,6 +1,7 @@
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { existsSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { refuseLocked } from '../files/database.ts';
+import { withHandle } from '../files/durable-file.ts';
 import { damagedError, namingFile, walCopyError } from '../files/store-error.ts';
 import {
   FRAME_HEADER_BYTES,
@@ -61,14 +62,7 @@ export function inspectWal(logFile: string, committedAtStop: number) {
 function readMainFile(logFile: string): ReturnType<typeof readMarkTable> {
   const pages = Buffer.alloc(64 * PAGE_BYTES);
   if (!existsSync(logFile)) return null;
-  namingFile(logFile, () => {
-    const handle = openSync(logFile, 'r');
-    try {
-      readSync(handle, pages);
-    } finally {
-      closeSync(handle);
-    }
-  });
+  namingFile(logFile, () => withHandle(logFile, 'r', (handle) => readSync(handle, pages)));
   for (let at = 0; at < pages.length; at += PAGE_BYTES) {
     const table = readMarkTable(pages.subarray(at, at + PAGE_BYTES));
     if (table !== null) return table;
@@ -89,14 +83,7 @@ interface FrameCounts {
  */
 export function countWalFrames(wal: string, enough = 0): FrameCounts {
   if (!existsSync(wal)) return { intact: 0, synced: 0, committed: 0 };
-  return namingFile(wal, () => {
-    const handle = openSync(wal, 'r');
-    try {
-      return countFrames(handle, enough);
-    } finally {
-      closeSync(handle);
-    }
-  });
+  return namingFile(wal, () => withHandle(wal, 'r', (handle) => countFrames(handle, enough)));
 }
 
 /** Counts the frames before the first invalid frame, and searches the remaining frames for sync marks. */

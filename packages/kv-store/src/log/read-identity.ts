@@ -1,6 +1,7 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { closing } from '../files/closing.ts';
 import { openForReading } from '../files/database.ts';
 import { copyDatabase } from '../files/durable-file.ts';
 import { namingFile } from '../files/store-error.ts';
@@ -16,16 +17,12 @@ export function readIdentity(dataDir: string): NodeIdentity | null {
   if (!existsSync(file)) return null;
   // Reads a copy, because SQLite creates side files even if it only reads. A node that starts meanwhile would use the
   // same side files, and could lose them.
-  const folder = mkdtempSync(join(tmpdir(), 'metad-identity-'));
-  const copy = join(folder, 'log.db');
-  try {
-    return namingFile(file, () => {
-      copyDatabase(file, copy);
-      return identityIn(copy);
-    });
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'metad-identity-'));
+  const copy = join(folder.path, 'log.db');
+  return namingFile(file, () => {
+    copyDatabase(file, copy);
+    return identityIn(copy);
+  });
 }
 
 interface SavedIdentity {
@@ -36,14 +33,10 @@ interface SavedIdentity {
 }
 
 function identityIn(file: string): NodeIdentity | null {
-  const db = openForReading(file, LOG_FORMAT, { busyTimeoutMs: 0, pragmas: [] });
-  try {
-    // Older formats have no column for the proposal.
-    const row = db.prepare<[], SavedIdentity>('SELECT * FROM identity').get();
-    if (row === undefined) return null;
-    const { node, instance, cluster, proposal = null } = row;
-    return decodeIdentity([node, instance, cluster, proposal]);
-  } finally {
-    db.close();
-  }
+  using db = closing(openForReading(file, LOG_FORMAT, { busyTimeoutMs: 0, pragmas: [] }));
+  // Older formats have no column for the proposal.
+  const row = db.prepare<[], SavedIdentity>('SELECT * FROM identity').get();
+  if (row === undefined) return null;
+  const { node, instance, cluster, proposal = null } = row;
+  return decodeIdentity([node, instance, cluster, proposal]);
 }

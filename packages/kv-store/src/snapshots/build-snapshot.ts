@@ -7,6 +7,7 @@ import {
 } from '../apply/checksums/checksum-faults.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
+import { closing } from '../files/closing.ts';
 import { openForReading } from '../files/database.ts';
 import { copyDatabase, PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
@@ -79,17 +80,13 @@ export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undef
  */
 function mendSchema(file: string, to: string): void {
   copyDatabase(file, to);
-  const db = new Database(to).unsafeMode();
-  try {
-    // SQLite then skips those definitions.
-    setPragmas(db, 'writable_schema = ON');
-    const mend = db.prepare(`UPDATE sqlite_schema SET sql = ? || iif(sql LIKE '%WITHOUT ROWID', ?, '')
+  using db = closing(new Database(to).unsafeMode());
+  // SQLite then skips those definitions.
+  setPragmas(db, 'writable_schema = ON');
+  const mend = db.prepare(`UPDATE sqlite_schema SET sql = ? || iif(sql LIKE '%WITHOUT ROWID', ?, '')
       WHERE name = ? AND name NOT IN (SELECT name FROM pragma_table_list)`);
-    for (const [name, sql] of ownDefinitions(db, { ...STATE_FORMAT, neededAdditions: () => [] }))
-      mend.run(sql, sql.endsWith('ROWID') ? '' : ', WITHOUT ROWID', name);
-  } finally {
-    db.close();
-  }
+  for (const [name, sql] of ownDefinitions(db, { ...STATE_FORMAT, neededAdditions: () => [] }))
+    mend.run(sql, sql.endsWith('ROWID') ? '' : ', WITHOUT ROWID', name);
 }
 
 /**

@@ -11,6 +11,7 @@ import {
 } from '../apply/tables/position.ts';
 import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import type { Version } from '../commands/version.ts';
+import { closing } from '../files/closing.ts';
 import { checkPages, checkSchema, type FileFormat, openForReading } from '../files/database.ts';
 import { withHandle } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
@@ -255,12 +256,8 @@ function checksumOf(file: string, offset: number): Buffer {
 }
 
 function withDatabase<T>(file: string, query: (db: Database.Database) => T): T {
-  const db = openForReading(file, SNAPSHOT_FILE, { busyTimeoutMs: 0, pragmas: [] });
-  try {
-    return namingFile(file, () => query(db), SNAPSHOT_FILE.advice);
-  } finally {
-    db.close();
-  }
+  using db = closing(openForReading(file, SNAPSHOT_FILE, { busyTimeoutMs: 0, pragmas: [] }));
+  return namingFile(file, () => query(db), SNAPSHOT_FILE.advice);
 }
 
 function damaged(file: string, what: string): StoreError {

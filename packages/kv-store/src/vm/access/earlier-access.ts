@@ -33,9 +33,7 @@ export class EarlierAccess {
         continue;
       }
       const client = clientAt(name);
-      const keys = this.#keys.get(client) ?? [];
-      keys.push([name.slice(client.length + 1), before]);
-      this.#keys.set(client, keys);
+      this.#keys.getOrInsert(client, []).push([name.slice(client.length + 1), before]);
     }
   }
 

@@ -72,16 +72,13 @@ export class PlannedGrants {
   }
 
   #plannedGrantOf(client: string): PlannedGrant {
-    let planned = this.#clients.get(client);
-    if (planned === undefined) {
+    return this.#clients.getOrInsertComputed(client, () => {
       const { mapping, rules } = this.#rows.grant(client);
-      planned = {
+      return {
         mapping: new Map(this.#clearedNetworks.has(coveringNetworkOf(client)) ? [] : mapping),
         rules,
       };
-      this.#clients.set(client, planned);
-    }
-    return planned;
+    });
   }
 }
 

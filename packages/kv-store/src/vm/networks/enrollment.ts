@@ -88,9 +88,10 @@ export function findEnrollmentObstacle(
   if (proven !== undefined) return { cause: 'vmHasHost', host: proven };
   if (profilesFor(settings, vm.tags).length > MAX_HOST_PROFILES) return { cause: 'tooManyProfiles' };
   const limit = settings.enrollLimit ?? DEFAULT_ENROLL_LIMIT;
-  const count =
-    counts.get(vm.network) ?? registry.span('enrolled', { prefix: indexName(vm.network, ''), limit }).count;
-  counts.set(vm.network, count);
+  const count = counts.getOrInsertComputed(
+    vm.network,
+    () => registry.span('enrolled', { prefix: indexName(vm.network, ''), limit }).count,
+  );
   return count < limit ? null : { cause: 'full', limit };
 }
 
