@@ -16,7 +16,10 @@ import { loadCases } from './case-format.ts';
 import { Nodes } from './nodes.ts';
 import { replaySteps } from './replay.ts';
 
-/** Serves both APIs with an empty state, and with nothing from `vm/`. */
+/**
+ * Serves both APIs with an empty state, and with nothing from metad-api's `vm/` or `extensions/`. The store is complete:
+ * it always plans a write of mappings or rules with its own `vm/`, so a mapping still creates a host there.
+ */
 async function serveCore() {
   const replica = new InProcessReplica();
   const settings = { ...DEFAULT_METAD_SETTINGS, xff: true, catchUpTimeoutMs: 1000 };
