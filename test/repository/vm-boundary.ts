@@ -44,14 +44,12 @@ const CLIENT = 'packages/metad-api/src/client/';
 const CLUSTER_API = [
   // Builds the HTTP thread, which serves gateways, signs tokens and answers peer queries.
   'cluster-api/src/api/worker/http-worker.ts',
-  // Builds the consensus thread, which checks the guests' requests from learners and reports expiring gateway keys.
+  // Builds the consensus thread, which needs the rights of learners' guests, the ranges and the expiries of gateway keys.
   'cluster-api/src/daemon/node-parts.ts',
+  // Builds the settings of a restored cluster. metadctl runs it without a node.
+  'cluster-api/src/daemon/restore.ts',
   // Gives the features' calls between members their frame numbers, which are part of the peer protocol.
   'cluster-api/src/peers/wire/member-call-table.ts',
-  // A range owns its free addresses, so the wait for released addresses must find the range of each.
-  'cluster-api/src/node/calls/releases.ts',
-  'cluster-api/src/node/membership/data-directory.ts',
-  'cluster-api/src/peers/wire/call.ts',
 ];
 
 export const VM_BOUNDARY: Rule = {

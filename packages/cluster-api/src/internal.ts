@@ -27,13 +27,12 @@ export { parseConfigFile } from './config/file.ts';
 export { readTokenFile } from './config/secrets.ts';
 export { SETTINGS } from './config/settings.ts';
 // `restore` and `verify` work on a data directory, without a running node.
+export { ONE_RESTORE_ADVICE, restoreFrom } from './daemon/restore.ts';
 export {
-  ONE_RESTORE_ADVICE,
   QUARANTINE_FILE,
   QuarantineError,
   readQuarantineCause,
   refuseQuarantined,
-  restoreFrom,
 } from './node/membership/data-directory.ts';
 export { exitNow } from './process/exit.ts';
 export { withoutSecrets } from './process/hidden-secrets.ts';

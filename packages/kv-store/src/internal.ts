@@ -16,7 +16,7 @@ export { REPAIR_AUTHOR } from './apply/version-jumps.ts';
 export * from './commands/admin.ts';
 export * from './commands/client.ts';
 export { type Codec, Combinators, type Layout } from './commands/codec.ts';
-export { type ChangeKind, isChangeKind, isUndo } from './commands/command.ts';
+export { type ChangeKind, isChangeKind, isUndo, REFUSAL_CAUSES } from './commands/command.ts';
 export * from './commands/command-codec.ts';
 export { isAdminCommand, isLeaseCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export * from './commands/feature-level.ts';

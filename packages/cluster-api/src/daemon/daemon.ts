@@ -12,7 +12,7 @@ import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { startChecksumMigration } from '../node/integrity/checksum-migration.ts';
 import { isReadDamage, mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
-import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
+import { refuseQuarantined } from '../node/membership/data-directory.ts';
 import { IdentityError } from '../node/membership/identity.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
@@ -20,6 +20,7 @@ import { localAddress } from '../user-input/address.ts';
 import { startLearnerTicker } from './learner-ticker.ts';
 import { NodeParts } from './node-parts.ts';
 import { type BoundPorts, NodePorts } from './node-ports.ts';
+import { restoreIfAsked } from './restore.ts';
 
 /**
  * How long a stopping node waits for open calls (writes and membership changes) to finish. After that, their outcome is

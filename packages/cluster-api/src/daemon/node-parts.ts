@@ -47,6 +47,7 @@ import { SYSTEM_RUNTIME } from '../process/runtime.ts';
 import { TaskGroup } from '../process/task-group.ts';
 import { gatewayKeyLifetimes } from '../vm/gateways/key-lifetimes.ts';
 import { GuestRights } from '../vm/guest-rights.ts';
+import { readRanges } from '../vm/ranges.ts';
 import { createLeadershipParts } from './leadership-parts.ts';
 import { PeerGate } from './peer-gate.ts';
 import { Quarantine } from './quarantine.ts';
@@ -441,7 +442,7 @@ export class NodeParts {
 
   #createRouter(): CallRouter {
     const { limits, heartbeatIntervalMs } = this.#options.config;
-    const releases = new Releases(SYSTEM_RUNTIME, this.state);
+    const releases = new Releases(SYSTEM_RUNTIME, this.state, readRanges);
     releases.noteState(this.store.state);
     this.node.onApplied((batch) => releases.noteBatch(batch));
     return new CallRouter({

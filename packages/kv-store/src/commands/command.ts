@@ -1,5 +1,10 @@
 import type { IssuerCommand } from '../vm/commands/issuer.ts';
-import { type HostConflict, RECORD_KINDS, type RegistryCommand } from '../vm/commands/registry.ts';
+import {
+  CONFLICT_CAUSES,
+  type HostConflict,
+  RECORD_KINDS,
+  type RegistryCommand,
+} from '../vm/commands/registry.ts';
 import type { BackupCommand, EraseCommand } from './admin.ts';
 import type { LeaseCommand, LeaseConflict, WriteLease } from './lease.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
@@ -239,6 +244,16 @@ export type Refusal =
   | { readonly type: 'shapeConflict'; readonly conflict: ShapeConflict }
   | { readonly type: 'hostConflict'; readonly conflict: HostConflict }
   | { readonly type: 'undoRefused'; readonly obstacle: Obstacle };
+
+/** The causes of all kinds of conflicts in a `Refusal`. */
+export const REFUSAL_CAUSES = [
+  ...CONFLICT_CAUSES,
+  'hasChildren',
+  'notAList',
+  'leaseHeld',
+  'leaseLost',
+  'leaseFull',
+] as const;
 
 /** Why the shape of the data forbids a strict write. */
 export interface ShapeConflict {

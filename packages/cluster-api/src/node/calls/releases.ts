@@ -1,6 +1,5 @@
 import type { AppliedBatch, ContentCommand, StateSource, WriteCommand } from '@metad/kv-store';
 import { clientAt, type OwnerChanges, type StateView } from '@metad/kv-store/internal';
-import { findRange } from '@metad/metad-api/internal/vm';
 import type { LogIndex } from '@metad/raft-core';
 import type { Runtime } from '../../process/runtime.ts';
 import { GRANT_MS } from '../consensus/barrier-grants.ts';
@@ -10,6 +9,9 @@ export interface Release {
   readonly index: LogIndex;
   readonly until: number;
 }
+
+/** Returns a test of whether a client is in an address range, or null if the state has no ranges. */
+export type ReadRanges = (view: StateView) => ((client: string) => boolean) | null;
 
 /** Stands for every client. */
 const ANY = '*';
@@ -25,13 +27,15 @@ const MAX_CLIENTS = 10_000;
 export class Releases {
   readonly #runtime: Pick<Runtime, 'now'>;
   readonly #state: StateSource;
+  readonly #readRanges: ReadRanges;
   /** By client, oldest first. */
   readonly #recent = new Map<string, Release>();
   #version = 0;
 
-  constructor(runtime: Pick<Runtime, 'now'>, state: StateSource) {
+  constructor(runtime: Pick<Runtime, 'now'>, state: StateSource, readRanges: ReadRanges) {
     this.#runtime = runtime;
     this.#state = state;
+    this.#readRanges = readRanges;
   }
 
   get isEmpty(): boolean {
@@ -79,9 +83,8 @@ export class Releases {
     if (owners === 'any') return [ANY];
     const { released, claimed } = owners;
     const find = (view: StateView) => {
-      const registry = view.registry();
-      if (registry.names('range', { limit: 1 }).length === 0) return released;
-      const isInRange = (client: string) => findRange(registry, client) !== null;
+      const isInRange = this.#readRanges(view);
+      if (isInRange === null) return released;
       if (released.length + claimed.length > MAX_CLIENTS || released.some(isInRange)) return [ANY];
       return [...released, ...claimed.filter(isInRange)];
     };

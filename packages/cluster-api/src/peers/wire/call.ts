@@ -1,6 +1,5 @@
 import { type Obstacle, type Version, version, type WriteResult } from '@metad/kv-store';
-import { isChangeKind, type Tag, type WireReader } from '@metad/kv-store/internal';
-import { CONFLICT_CAUSES, type HostConflict } from '@metad/kv-store/internal/vm';
+import { isChangeKind, REFUSAL_CAUSES, type Tag, type WireReader } from '@metad/kv-store/internal';
 import type { LogId, LogIndex, Membership, NodeId, Term } from '@metad/raft-core';
 import {
   BYTES,
@@ -190,8 +189,10 @@ const VERSION = plain((reader) => version(reader.integer()));
 
 /** Every kind of conflict is sent as a `hostConflict`. `address` then has the name of the lease, or the path. */
 type Conflicting = Extract<WriteResult, { conflict: unknown }>;
-interface SentConflict extends Omit<HostConflict, 'cause'> {
+interface SentConflict {
   readonly cause: Conflicting['conflict']['cause'];
+  readonly host: string;
+  readonly address: string;
 }
 type SentConflicting = {
   readonly type: 'hostConflict';
@@ -200,10 +201,7 @@ type SentConflicting = {
 };
 
 const CONFLICT = inlined<SentConflict>({
-  cause: oneOf(
-    [...CONFLICT_CAUSES, 'hasChildren', 'notAList', 'leaseHeld', 'leaseLost', 'leaseFull'],
-    'conflict',
-  ),
+  cause: oneOf(REFUSAL_CAUSES, 'conflict'),
   host: TEXT,
   address: TEXT,
 });

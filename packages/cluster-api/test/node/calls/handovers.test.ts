@@ -16,6 +16,7 @@ import { Releases } from '../../../src/node/calls/releases.ts';
 import { GRANT_MS } from '../../../src/node/consensus/barrier-grants.ts';
 import type { AppliedCall, Call, CallOutcome } from '../../../src/peers/wire/call.ts';
 import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
+import { readRanges } from '../../../src/vm/ranges.ts';
 import { type Member, NodeCluster } from '../../support/node-cluster.ts';
 
 // The clock stands still unless a test moves it, so a write that waits for an expiry cannot finish by itself.
@@ -39,7 +40,7 @@ function serveWrites(member: Member) {
   const { node, store } = member;
   const state = StateDatabase.open(store.stateFile);
   onTestFinished(() => state.close());
-  const releases = new Releases(SYSTEM_RUNTIME, state);
+  const releases = new Releases(SYSTEM_RUNTIME, state, readRanges);
   releases.noteState(store.state);
   node.onApplied((batch) => releases.noteBatch(batch));
   const handovers = new Handovers({

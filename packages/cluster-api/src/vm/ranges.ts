@@ -1,0 +1,8 @@
+import { findRange } from '@metad/metad-api/internal/vm';
+import type { ReadRanges } from '../node/calls/releases.ts';
+
+export const readRanges: ReadRanges = (view) => {
+  const registry = view.registry();
+  if (registry.names('range', { limit: 1 }).length === 0) return null;
+  return (client) => findRange(registry, client) !== null;
+};
