@@ -1,6 +1,6 @@
 import type { NodeMutant } from './mutant.ts';
 
-const CORE = '../../../../raft-core/src';
+const CORE = '../../../raft-core/src';
 
 /** Each removes one defense against slow disks, links or processes. */
 export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
