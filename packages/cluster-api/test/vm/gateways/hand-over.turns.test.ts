@@ -10,6 +10,8 @@ import { serveInTurn } from '../../../src/vm/gateways/hand-over.ts';
 
 /** Each request takes `ms` on the scheduler's clock. */
 async function slowHandler(ms: number) {
+  // Earlier tests may have left a new connection for the next turn.
+  await scheduler.wait('steps');
   await nextTurn();
   const handled: unknown[] = [];
   const clock = vi.spyOn(scheduler.clock, 'now').mockImplementation(() => ms * handled.length);
