@@ -28,9 +28,9 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   ],
   [`${METAD_API}/vm`]: [
     ...['records', 'peer-queries', 'ranges', 'networks', 'callers'],
-    ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files', 'grants'],
+    ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files', 'grants', 'history'],
     ...['gateways', 'delivery', 'hosts', 'enrollment', 'profiles'],
-    ...['reports', 'explain', 'network-settings', 'write-review'],
+    ...['batches', 'reports', 'explain', 'network-settings', 'write-review'],
   ],
   [CLUSTER_API]: [
     ...['process', 'user-input', 'backup-streams', 'certificates', 'invitations', 'config', 'tls'],

@@ -20,22 +20,9 @@ const KV_STORE = [
 const METAD_API = [
   // Builds both APIs, and connects the features to the core.
   'metad-api/src/metad-apps.ts',
-  'metad-api/src/core/manage/base/host-permissions.ts',
-  'metad-api/src/core/manage/base/permissions.ts',
-  'metad-api/src/core/manage/base/write-plan.ts',
-  'metad-api/src/core/manage/write/access-changes.ts',
-  'metad-api/src/core/manage/write/conflicts.ts',
-  'metad-api/src/core/manage/write/write-problems.ts',
-  'metad-api/src/core/metadata/pending-response.ts',
-  'metad-api/src/core/metadata/request-recorder.ts',
-  'metad-api/src/core/render/grant-document.ts',
-  'metad-api/src/core/routing/client-types.ts',
+  // The handover rule needs the owner of an address, which the state stores as a binding to a host. The cached owner also
+  // has the host's session mode, so that a read needs only one lookup.
   'metad-api/src/core/view/owners.ts',
-  'metad-api/src/extensions/batches/batch-route.ts',
-  'metad-api/src/extensions/history/changes.ts',
-  'metad-api/src/extensions/history/history-scope.ts',
-  'metad-api/src/extensions/history/preview.ts',
-  'metad-api/src/extensions/history/records.ts',
 ];
 
 /** The typed client offers the whole API in two classes, so it composes the features. It runs outside the nodes. */
@@ -56,7 +43,9 @@ export const VM_BOUNDARY: Rule = {
   name: 'the core imports no feature for VMs',
   breaches: (files) =>
     CHAIN.flatMap((name) => sourcesIn(files, name))
-      .filter((file) => !isInVm(file.path) && !file.path.startsWith(CLIENT) && importsVm(file))
+      .filter(
+        (file) => !isInVm(file.path) && !file.path.startsWith(CLIENT) && (importsVm(file) || readsVm(file)),
+      )
       .map(({ path }) => path),
   exceptions: [...KV_STORE, ...METAD_API, ...CLUSTER_API].map((path) => `packages/${path}`),
   refuses: [
@@ -66,6 +55,7 @@ export const VM_BOUNDARY: Rule = {
       "import { PROFILES } from '@metad/kv-store/internal/vm/host-model';",
       "import { Sessions } from '../../vm/sessions/one.ts';",
       "import type { BootFile } from '../../client/vm/one.ts';",
+      'const host = view.registry().host(name);',
     ),
     // Otherwise the core could import such a name through `/internal`.
     { 'packages/kv-store/src/internal.ts': "export * from './vm/commands/one.ts';" },
@@ -79,4 +69,9 @@ export function isInVm(path: string): boolean {
 function importsVm(file: File): boolean {
   const entries = importsOf(file).filter((other) => other.startsWith('@metad/'));
   return [...entries, ...importedFiles(file)].some(isInVm);
+}
+
+/** A `StateView` hands out the readers of `vm` without an import. */
+function readsVm({ path, text }: File): boolean {
+  return path.startsWith('packages/metad-api/') && /\.(?:registry|effects|grants)\(\)/.test(text);
 }

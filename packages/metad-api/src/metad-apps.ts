@@ -24,24 +24,26 @@ import type { Guard, GuardOptions } from './core/routing/guard.ts';
 import { inTurns } from './core/scheduler.ts';
 import type { MetadSettings } from './core/settings.ts';
 import type { Clock } from './core/wait/deadlines.ts';
-import { batchRoute } from './extensions/batches/batch-route.ts';
+import { type BatchParts, batchRoute } from './extensions/batches/batch-route.ts';
 import { credentialRoutes } from './extensions/credentials/credential-routes.ts';
 import { HistoryIndexes } from './extensions/history/history-index.ts';
 import { HistoryWaits } from './extensions/history/history-waits.ts';
 import { readPastTree } from './extensions/history/past-tree.ts';
-import { preview } from './extensions/history/preview.ts';
+import { Previews } from './extensions/history/preview.ts';
 import { changesRoute } from './extensions/history/routes/changes-route.ts';
 import { eraseRoutes } from './extensions/history/routes/erase-route.ts';
-import { historyRoutes } from './extensions/history/routes/history-routes.ts';
+import { type HistoryParts, historyRoutes } from './extensions/history/routes/history-routes.ts';
 import { type LeaseParts, leaseRoutes } from './extensions/leases/lease-routes.ts';
 import { LeaseWaits } from './extensions/leases/lease-waits.ts';
 import { searchRoutes } from './extensions/search/search-routes.ts';
+import { BATCH_RECORDS } from './vm/batches/batch-records.ts';
 import { createBootPolicy } from './vm/boot-files/requests/boot-policy.ts';
 import { isBootRequest } from './vm/boot-files/requests/unregistered-guests.ts';
 import { Callers } from './vm/callers/callers.ts';
 import { adaptForNeutron } from './vm/callers/neutron.ts';
 import type { DeliveryParts } from './vm/delivery/delivery-parts.ts';
 import { type DeliveryOptions, DeliveryTracker } from './vm/delivery/peer-queries/delivery-tracker.ts';
+import { createPreviewReach } from './vm/delivery/reach/reach.ts';
 import { RolloutWaits } from './vm/delivery/rollout/rollout-waits.ts';
 import { activityRoutes } from './vm/delivery/routes/activity-routes.ts';
 import { guestRoute } from './vm/delivery/routes/guest-route.ts';
@@ -67,6 +69,7 @@ import { GatewayWatch } from './vm/gateways/status/gateway-watch.ts';
 import { Inventories } from './vm/gateways/status/inventories.ts';
 import { readEnrollment } from './vm/gateways/status/refused-vms.ts';
 import { HOST_GRANTS } from './vm/grants/host-grants.ts';
+import { HISTORY_RECORDS } from './vm/history/records.ts';
 import { hostRoutes } from './vm/hosts/routes/host-routes.ts';
 import { stateRoutes } from './vm/hosts/routes/state-routes.ts';
 import { IdentityTokens } from './vm/identity/requests/identity-tokens.ts';
@@ -85,7 +88,7 @@ import { reportRoutes } from './vm/reports/report-routes.ts';
 import { type MalformedRequest, UNPARSED } from './vm/request-log/recorder.ts';
 import type { SessionRouteParts } from './vm/sessions/session-parts.ts';
 import { type ReadsWithoutToken, Sessions } from './vm/sessions/sessions.ts';
-import { reviewWrite } from './vm/write-review/write-review.ts';
+import { createHostWrites } from './vm/write-review/write-review.ts';
 
 /** The metadata API and the manage API of one node, and the figures that a daemon needs for its metrics. */
 export interface MetadApps {
@@ -270,20 +273,31 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const historyIndexes = new HistoryIndexes(core.feed);
   const leaseWaits = new LeaseWaits(core);
   const wideReaders = new WideReaders(feed);
-  const routeParts: RouteParts = {
+  const scans = new Scans(replica.state, feed);
+  const reviewParts = {
     ...parts,
     deliveryTracker,
     guestCounter,
     gatewayWatch,
-    historyWaits,
     rolloutWaits: new RolloutWaits(core),
-    historyIndexes,
-    leaseWaits,
     wideReaders,
     isolationWarnings: new IsolationWarnings(feed, wideReaders),
-    scans: new Scans(replica.state, feed),
-    reviewWrite: (write) => reviewWrite(write, routeParts),
-    preview: (write) => preview(write, routeParts),
+    scans,
+  };
+  const records = {
+    hostWrites: createHostWrites(reviewParts),
+    historyRecords: HISTORY_RECORDS,
+    batchRecords: BATCH_RECORDS,
+  };
+  const previews = new Previews({ ...records, replica, reach: createPreviewReach(scans, deliveryTracker) });
+  const routeParts: RouteParts = {
+    ...reviewParts,
+    ...records,
+    historyWaits,
+    historyIndexes,
+    leaseWaits,
+    previews,
+    preview: (write) => previews.run(write),
     readPastTree: (...query) => readPastTree(...query, historyIndexes),
   };
   const manage = createManageApp({
@@ -359,11 +373,16 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   };
 }
 
-interface RouteParts extends DeliveryParts, GatewayParts, LeaseParts, SessionRouteParts {
+interface RouteParts
+  extends BatchParts,
+    DeliveryParts,
+    GatewayParts,
+    HistoryParts,
+    LeaseParts,
+    SessionRouteParts {
   readonly wideReaders: WideReaders;
   readonly isolationWarnings: IsolationWarnings;
   readonly historyWaits: HistoryWaits;
-  readonly historyIndexes: HistoryIndexes;
 }
 
 function addFeatureRoutes(app: PortApp, { treeKinds, hasOwnTokens }: RouteContext, parts: RouteParts): void {

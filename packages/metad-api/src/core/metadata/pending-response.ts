@@ -1,7 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
-import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import {
@@ -37,7 +36,7 @@ import { readNamedVersions } from './named-versions.ts';
 import type { OpenPermits } from './open-permits.ts';
 import type { Permit, PermitEnd, PermitParts, Permits } from './permits.ts';
 import { isLongPollOrStream } from './request-kinds.ts';
-import type { ObservedRequest, OpenRequest, RequestRecorder } from './request-recorder.ts';
+import type { ObservedRequest, OpenRequest, RefusalReason, RequestRecorder } from './request-recorder.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
 /** What all responses of a node share. The optional parts come from features. */
@@ -83,7 +82,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   #claim: ObservedRequest['claim'] = null;
   #hasEnvelope = false;
   #copy: ClientCopy | null = null;
-  #notEnrolled: { readonly reason: EnrollmentRefusal; readonly fields: readonly string[] } | null = null;
+  #refusalNote: { readonly reason: RefusalReason; readonly fields: readonly string[] } | null = null;
   /** Set when a read is admitted. No data are sent after its permit has ended. */
   #permit: Permit | null = null;
   #awaitsBarrier = false;
@@ -136,8 +135,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     return this.#copy;
   }
 
-  get notEnrolled(): EnrollmentRefusal | null {
-    return this.#notEnrolled?.reason ?? null;
+  get refusalReason(): RefusalReason | null {
+    return this.#refusalNote?.reason ?? null;
   }
 
   get isLinearizable(): boolean {
@@ -193,9 +192,9 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#claim = claim;
   }
 
-  /** Records why the caller has no host: for the request log, and in header fields for its gateway. */
-  noteNotEnrolled(note: { reason: EnrollmentRefusal; fields: readonly string[] } | null): void {
-    this.#notEnrolled = note;
+  /** Records why a feature refuses the caller: for the request log, and in header fields of the response. */
+  noteRefusal(note: { reason: RefusalReason; fields: readonly string[] } | null): void {
+    this.#refusalNote = note;
   }
 
   /** Sets how the body is wrapped. `copy` is what a client that applies patches already has. */
@@ -364,7 +363,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       });
     const fields = this.#commonFields();
     const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this) : answer;
-    const allFields = this.#notEnrolled === null ? fields : [...fields, ...this.#notEnrolled.fields];
+    const allFields = this.#refusalNote === null ? fields : [...fields, ...this.#refusalNote.fields];
     this.#writer.answer(withFields(sent, allFields), this.#exchange.requestId);
     this.#hasBegun = true;
     const logged = versioned.status === admitted.status ? admitted : versioned;

@@ -1,10 +1,14 @@
 import type { Claim } from '../../client/claim.ts';
-import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Checked } from '../http/problem.ts';
 import type { CacheNotes } from '../read/cache-notes.ts';
 import type { Caller } from '../view/caller.ts';
+
+/** Why a feature refuses a caller: a code, with parameters that only the feature and the recorder know. */
+export interface RefusalReason {
+  readonly cause: string;
+}
 
 /** A long poll or a stream that is open. */
 export interface OpenRequest {
@@ -26,11 +30,8 @@ export interface ObservedRequest extends OpenRequest, Readonly<CacheNotes> {
   /** The guest's statement in this request that it has applied an earlier response, or has failed to apply it. */
   readonly claim: Claim | null;
   readonly hasEnvelope: boolean;
-  /**
-   * Why the caller's VM has no host, in a network with enrollment. If set, this is recorded as the reason for any
-   * error.
-   */
-  readonly notEnrolled?: EnrollmentRefusal | null;
+  /** If set, this is recorded as the reason for any error. */
+  readonly refusalReason?: RefusalReason | null;
   /** Belongs to the recorder. The core never reads it. */
   entry: object | null | undefined;
 }

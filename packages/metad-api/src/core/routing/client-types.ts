@@ -2,7 +2,6 @@ import type { z } from 'zod';
 import type { AccessRule, Change, Refusal } from '../../client/documents.ts';
 import type { Mapping } from '../../client/managed-records.ts';
 import type { Remedy } from '../../client/problem-details.ts';
-import type { BootFile } from '../../client/vm/managed-hosts.ts';
 
 // Each schema of a JSON body is tied to a type of the typed client with `satisfies ShapeOf<…>`, so `tsc` fails if only one
 // side changes. The types in this file cover the cases in which the plain `ShapeOf` of `schemas.ts` does not fit.
@@ -44,13 +43,13 @@ type ShapeFor<Document> = { readonly [Name in keyof Document]-?: z.ZodType<Docum
  *
  * - Trees (data, mappings, old values) are any JSON value, because generators produce unusable code for recursive
  *   schemas.
- * - The names of boot files, of remedies and of the causes of refusals are any string.
+ * - The names of remedies and of the causes of refusals are any string.
  * - A `Change` is one object for all kinds, with any value before and after.
  * - The `mode` of a rule may be null or absent, because requests and responses share one schema.
  */
 type Widened<Value> = [Mapping[string]] extends [Value]
   ? unknown
-  : true extends Includes<Value, BootFile> | Includes<Value, Remedy> | Includes<Value, Refusal['cause']>
+  : true extends Includes<Value, Remedy> | Includes<Value, Refusal['cause']>
     ? Value | string
     : WidenedParts<Value>;
 

@@ -1,3 +1,4 @@
+import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { Binding, SessionMode } from '@metad/kv-store/internal/vm';
 import { type Feed, RecordCache } from './record-cache.ts';
@@ -28,6 +29,11 @@ export function readOwner(view: StateView, client: string): Owner | null {
     bindsTokens: binding.bindsTokens,
     session: registry.session(binding.host),
   };
+}
+
+/** Returns the version at which the binding of an address to its host last changed. Undefined: it has no host. */
+export function bindingVersionOf(view: StateView, client: string): Version | undefined {
+  return view.registry().row('address', client)?.version;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
+import { bindingVersionOf } from '../view/owners.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { WaitQuery } from './waiter.ts';
 
@@ -27,8 +28,8 @@ export function mayFollowHandover(
   if (client === null || !latest.concernsAddress(client, since)) return false;
   // The row of a bound address has a version. For an address without a host, only the feed can show that the address
   // was released.
-  const binding = view.registry().row('address', client);
-  if (binding !== undefined) return binding.version > since;
+  const boundAt = bindingVersionOf(view, client);
+  if (boundAt !== undefined) return boundAt > since;
   return feed.someChangeAfter(since, (change) => change.type === 'owner' && change.hosts.includes(client));
 }
 

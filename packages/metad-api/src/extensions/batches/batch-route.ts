@@ -8,10 +8,8 @@ import type {
   BatchOperation,
   BatchPatch,
 } from '../../client/documents.ts';
-import type { HostPatch } from '../../client/vm/managed-hosts.ts';
-import { allows } from '../../core/credentials/credential.ts';
+import type { Identity } from '../../core/credentials/credential.ts';
 import { atItem, badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
-import { readRange } from '../../core/http/range.ts';
 import {
   findDotName,
   findPathProblem,
@@ -20,7 +18,7 @@ import {
   splitTarget,
 } from '../../core/http/target.ts';
 import type { ManageParts } from '../../core/manage/base/common.ts';
-import { notAnAddress } from '../../core/manage/commands/named-network.ts';
+import { notAnAddress, readClient } from '../../core/manage/commands/named-network.ts';
 import { deleteRules, setRules } from '../../core/manage/commands/rule-commands.ts';
 import { findSuspectCondition } from '../../core/manage/commands/suspect-paths.ts';
 import {
@@ -42,10 +40,7 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, type ShapeOf } from '../../core/routing/schemas.ts';
 import { inTurns } from '../../core/scheduler.ts';
 import type { Steps } from '../../core/steps.ts';
-import { addressCommand, putHost, readClient } from '../../vm/hosts/routes/host-commands.ts';
-import { putProfile } from '../../vm/profiles/profile-commands.ts';
-import { rangeOperation } from '../../vm/ranges/range-routes.ts';
-import { previewOf } from '../history/preview.ts';
+import type { Previews } from '../history/preview.ts';
 
 interface Batch {
   readonly preconditions: readonly Precondition[];
@@ -56,20 +51,31 @@ interface Batch {
   readonly exposes: boolean;
 }
 
+/** Converts the items of a batch that concern the records of features. Implemented by `vm/batches`. */
+export interface BatchRecords {
+  /** The targets of their operations are at or below these paths. */
+  readonly tops: readonly string[];
+  readOperation(item: OperationItem, path: string, context: BatchContext): Steps<Commands>;
+  /** Returns the stored path that a condition is about. */
+  locate(tree: Exclude<ConditionItem['tree'], 'data' | 'mapping' | 'rule'>, path: string): Checked<string>;
+}
+
+export interface BatchParts extends ManageParts {
+  readonly batchRecords: BatchRecords;
+  readonly previews: Previews;
+}
+
 /** The inputs for converting the items of one batch: the trees that it can write, and the limits of one write. */
-interface BatchContext extends LeafLimits {
+export interface BatchContext extends LeafLimits {
   readonly treeKinds: TreeKinds;
   readonly size: WriteSize;
-  /** Whether binding an address may add its network to the host. That needs the scope `rules`. */
-  readonly addsNetwork: boolean;
+  readonly records: BatchRecords;
+  readonly identity: Identity;
 }
 
 const MAX_ITEMS = 1000;
 const RULES_TARGET = '/v1/rule';
-const ADDRESS_TARGET = /^\/v1\/hosts\/[^/]+\/addresses\/./;
-const BINDING = z.strictObject({ takeOver: z.boolean().default(false) } satisfies ShapeOf<
-  Pick<HostPatch, 'takeOver'>
->);
+export const ADDRESS_TARGET = /^\/v1\/hosts\/[^/]+\/addresses\/./;
 
 /** JSON can contain half a surrogate pair, but the state stores only valid Unicode. It becomes U+FFFD, as in the data. */
 const TEXT = z.string().overwrite((text) => text.toWellFormed());
@@ -144,10 +150,10 @@ const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Ite
 const LISTS = batchOf(z.custom<JsonValue>(), z.custom<JsonValue>());
 
 type ConditionItem = z.infer<typeof CONDITION>;
-type OperationItem = z.infer<typeof OPERATION>;
+export type OperationItem = z.infer<typeof OPERATION>;
 
 /** `/v1/batch`: applies several operations as one write, at one version. */
-export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: ManageParts): void {
+export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: BatchParts): void {
   const route = createRoute({
     method: 'post',
     path: '/v1/batch',
@@ -160,14 +166,15 @@ export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: ManagePart
     request: { ...WRITE_REQUEST, body: jsonBody(jsonDescribedBy(batchOf(CONDITION, OPERATION))) },
     responses: WRITE_RESPONSES,
   });
-  const preview = previewOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });
+  const preview = parts.previews.routeOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });
   for (const one of [route, preview]) {
     addRoute(app, one, async (c) => {
       const context = {
         ...parts.settings,
         treeKinds,
         size: new WriteSize(parts.settings),
-        addsNetwork: allows(c.var.identity, 'rules'),
+        records: parts.batchRecords,
+        identity: c.var.identity,
       };
       const batch = await inTurns(readBatch(c.req.valid('json'), context));
       if (batch.type === 'problem') return respond(c, batch.problem);
@@ -224,20 +231,21 @@ function readCondition(item: ConditionItem, context: BatchContext): Checked<Prec
 }
 
 /** Returns the stored path that a condition is about. */
-function locate(tree: ConditionItem['tree'], path: string, { treeKinds }: BatchContext): Checked<string> {
+function locate(
+  tree: ConditionItem['tree'],
+  path: string,
+  { treeKinds, records }: BatchContext,
+): Checked<string> {
   if (tree === 'data' || tree === 'mapping') {
     const stored = treeKinds[tree].locate(path);
     return stored === null ? refuse(notAnAddress(segmentsOf(path)[0])) : ok(stored);
   }
-  if (tree === 'host' || tree === 'profile')
-    return segmentsOf(path).length === 1
-      ? ok(path)
-      : refuse(badRequest(`expected a path of the form /NAME for a ${tree}, not ${path}`));
-  const name = (tree === 'rule' ? readClient : readRange)(path.slice(1));
+  if (tree !== 'rule') return records.locate(tree, path);
+  const name = readClient(path.slice(1));
   return name.type === 'ok' ? ok(`/${name.value}`) : name;
 }
 
-type Commands = Checked<ContentCommand | ContentCommand[]>;
+export type Commands = Checked<ContentCommand | ContentCommand[]>;
 
 function* readOperation(item: OperationItem, context: BatchContext): Steps<Commands> {
   const written = item.put ?? item.post ?? item.patch ?? item.delete ?? ROOT;
@@ -256,8 +264,8 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
       ),
     );
   }
-  if (['/v1/hosts', '/v1/profiles', '/v1/ranges'].some((top) => isAtOrBelow(path, top)))
-    return yield* recordOperation(item, path, context);
+  if (context.records.tops.some((top) => isAtOrBelow(path, top)))
+    return yield* context.records.readOperation(item, path, context);
   if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);
   if (item.delete === undefined && item.value === undefined) return refuse(NO_VALUE);
   if (path === RULES_TARGET) return yield* ruleOperation(item, context);
@@ -275,44 +283,8 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   );
 }
 
-const PATCH_ELSEWHERE = badRequest('"patch" is only allowed for /v1/hosts/NAME');
-const NO_VALUE = badRequest('"put" and "post" need a "value"');
-
-/** Converts an operation on a host, on an address of a host, on a profile, or on a range. */
-function* recordOperation(item: OperationItem, path: string, context: BatchContext): Steps<Commands> {
-  const { value } = item;
-  if (countOf(item.post, item.subs, item.hosts) > 0)
-    return refuse(badRequest('hosts, profiles and ranges do not support "post", "subs" or "hosts"'));
-  const excess = findPathProblem(path, context);
-  if (excess !== null) return refuse(excess);
-  const [, route, name, ...rest] = segmentsOf(path);
-  const isHost = route === 'hosts' && rest.length === 0;
-  if (item.patch !== undefined && !isHost) return refuse(PATCH_ELSEWHERE);
-  if (name !== undefined && ADDRESS_TARGET.test(path)) {
-    const binding = checkDocument(value ?? {}, BINDING, ['value']);
-    if (binding.type === 'problem') return binding;
-    const how = { takesOver: binding.value.takeOver, addsNetwork: context.addsNetwork };
-    return addressCommand(name, rest.slice(1).join('/'), item.delete === undefined ? how : null);
-  }
-  if (item.delete === undefined && value === undefined) return refuse(NO_VALUE);
-  if (route === 'ranges')
-    return yield* rangeOperation([name, ...rest].join('/'), value, context, context.size);
-  if (route === 'profiles') {
-    if (name === undefined || rest.length > 0)
-      return refuse(badRequest(`${path} is not a profile; expected /v1/profiles/NAME`));
-    return value === undefined
-      ? ok({ type: 'deleteProfile', name })
-      : yield* putProfile(name, value, context, context.size);
-  }
-  if (name === undefined || !isHost)
-    return refuse(
-      badRequest(
-        `${path} is neither a host nor a host's address; expected /v1/hosts/NAME or /v1/hosts/NAME/addresses/ADDRESS`,
-      ),
-    );
-  if (value === undefined) return ok({ type: 'deleteHost', name });
-  return yield* putHost({ name, document: value, creates: item.patch === undefined }, context, context.size);
-}
+export const PATCH_ELSEWHERE = badRequest('"patch" is only allowed for /v1/hosts/NAME');
+export const NO_VALUE = badRequest('"put" and "post" need a "value"');
 
 function* treeOperation(item: OperationItem, kind: TreeKind, path: string, size: WriteSize): Steps<Commands> {
   if (item.hosts !== undefined) return refuse(badRequest(`"hosts" is only allowed for ${RULES_TARGET}`));

@@ -16,10 +16,12 @@ import {
   priorDocument,
 } from './changes.ts';
 import type { HistoryIndexes } from './history-index.ts';
+import type { HistoryRecords } from './history-records.ts';
 import type { RequestedScope } from './history-scope.ts';
 
 export interface ChangeQuery {
   readonly scope: RequestedScope;
+  readonly records: HistoryRecords;
   readonly from: Version;
   /** Maximum number of versions. */
   readonly limit: number;
@@ -69,7 +71,7 @@ export function* readChangePage(
   let characters = 0;
   for (const listed of found.value.changes) {
     const { version, time, author, isUndoable: undo } = listed;
-    const shown = characters > MAX_PAGE_CHARACTERS ? null : yield* show(view, listed, meter);
+    const shown = characters > MAX_PAGE_CHARACTERS ? null : yield* show(view, listed, query.records, meter);
     if (shown === null) return page.next === from ? tooLargeToList(version) : ok(page);
     const head = { version, time: new Date(time).toISOString(), author, undo };
     if (shown.list.length > 0) page.changes.push(record({ ...head, ...shown.list.fields('changed') }));
@@ -113,7 +115,7 @@ function* collect(
     page.next = entry.version;
     if (page.changes.length === limit) {
       yield* dropKnownResults(view, page, newest, meter);
-      if (newest.size > 0) yield* findSuccessors(view, { scope, from: page.next, limit }, newest, indexes);
+      if (newest.size > 0) yield* findSuccessors(view, { scope, from: page.next }, newest, indexes);
       break;
     }
     if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
@@ -134,7 +136,7 @@ function* hidesChanges(
 /** Finds the successors in the versions after `from`. */
 function* findSuccessors(
   view: StateView,
-  { scope, from }: ChangeQuery,
+  { scope, from }: Pick<ChangeQuery, 'scope' | 'from'>,
   edits: ReadonlyMap<string, Edit>,
   indexes: HistoryIndexes,
 ): Steps<void> {
@@ -202,13 +204,17 @@ export function* mayConcern(
 function* show(
   view: StateView,
   { edits }: ListedVersion,
+  records: HistoryRecords,
   meter: StepMeter,
 ): Steps<{ readonly list: ChangeList; readonly characters: number } | null> {
   const list = new ChangeList();
   let characters = 0;
   for (const edit of edits) {
     const { change } = edit;
-    const [before, after] = [priorDocument(change.kind, change.before), resultOf(view, edit)];
+    const [before, after] = [
+      priorDocument(change.kind, change.before, records),
+      resultOf(view, edit, records),
+    ];
     if (change.isErased) list.addErased(change, after);
     else if (after === undefined || !isSameDocument(before, after)) list.add(change, { before, after });
     const length = change.path.length + lengthOf(before) + lengthOf(after ?? null);
@@ -219,12 +225,16 @@ function* show(
   return { list, characters };
 }
 
-function resultOf(view: StateView, { change, successor }: Edit): Document | undefined {
-  if (successor === 'none') return presentDocument(view, change);
+function resultOf(
+  view: StateView,
+  { change, successor }: Edit,
+  records: HistoryRecords,
+): Document | undefined {
+  if (successor === 'none') return presentDocument(view, change, records);
   if (successor === 'removed') return null;
   return successor === 'unknown' || successor.isErased
     ? undefined
-    : priorDocument(change.kind, successor.before);
+    : priorDocument(change.kind, successor.before, records);
 }
 
 function tooLargeToList(version: Version): Refused {

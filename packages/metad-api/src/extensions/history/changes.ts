@@ -6,15 +6,15 @@ import {
   version as versionOf,
 } from '@metad/kv-store';
 import { decodeRules, hasLayers, REPAIR_AUTHOR, type StateView, targetsOf } from '@metad/kv-store/internal';
-import { isRecordKind, RECORD_KINDS } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../core/http/problem.ts';
+import { isFeatureKind } from '../../core/manage/base/host-writes.ts';
 import { type Document, isScalar, record } from '../../core/render/document.ts';
 import { writeJson } from '../../core/render/json-writer.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import { MAX_STEP_LEAVES, QUERY_COST } from '../../core/steps.ts';
-import { recordDocument } from './records.ts';
+import type { HistoryRecords } from './history-records.ts';
 
 // The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
 // version replaced. So an earlier state is the present one with all later changes undone, read in one transaction.
@@ -98,17 +98,25 @@ export type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
  * Returns the present content of a changed path: its value (even if leaves below hide it), its list of rules, or its
  * record. Null if there is none.
  */
-export function presentDocument(view: StateView, { kind, path }: ChangedPath): Document {
+export function presentDocument(
+  view: StateView,
+  { kind, path }: ChangedPath,
+  records: HistoryRecords,
+): Document {
   if (kind === 'data' || kind === 'mapping') return view.value(kind, path) ?? null;
-  if (kind !== 'rules') return priorDocument(kind, view.registry().row(kind, path)?.value ?? null);
+  if (kind !== 'rules') return priorDocument(kind, view.text(kind, path), records);
   const rules = view.rules(path);
   return rules === undefined ? null : rulesDocument(rules);
 }
 
 /** Converts a replaced value, as the history stores it, to a document. */
-export function priorDocument(kind: ChangedPath['kind'], before: string | null): Document {
+export function priorDocument(
+  kind: ChangedPath['kind'],
+  before: string | null,
+  records: HistoryRecords,
+): Document {
   if (before === null || kind === 'data' || kind === 'mapping') return before;
-  return kind === 'rules' ? rulesDocument(decodeRules(before)) : recordDocument(kind, before);
+  return kind === 'rules' ? rulesDocument(decodeRules(before)) : records.documentOf(kind, before);
 }
 
 /**
@@ -123,20 +131,15 @@ const LAYERS = z
   .array(z.string())
   .optional()
   .describe("The mapping key's target paths (layers), if the key merges several paths");
-const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() } satisfies WideShapeOf<
-  Omit<RecordChange, 'kind'>
->;
-export const RECORDS = z
-  .array(
-    z
-      .object({ kind: z.enum(RECORD_KINDS), ...VALUES } satisfies WideShapeOf<RecordChange>)
-      .meta({ id: 'RecordChange' }),
-  )
-  .optional();
+export const CHANGED_VALUES = {
+  path: z.string(),
+  before: z.unknown(),
+  after: z.unknown().optional(),
+} satisfies WideShapeOf<Omit<RecordChange, 'kind'>>;
 export const CHANGE = z
   .object({
     kind: z.enum(['data', 'mapping', 'rule']),
-    ...VALUES,
+    ...CHANGED_VALUES,
     beforeLayers: LAYERS,
     afterLayers: LAYERS,
   } satisfies WideShapeOf<Change>)
@@ -164,7 +167,7 @@ export class ChangeList {
     if (after !== undefined) fields.after = after;
     if (kind === 'mapping' && isLayered(before)) fields.beforeLayers = targetsOf(before);
     if (kind === 'mapping' && isLayered(after)) fields.afterLayers = targetsOf(after);
-    (isRecordKind(kind) ? this.#records : this.#treeAndRuleChanges).push(record(fields));
+    (isFeatureKind(kind) ? this.#records : this.#treeAndRuleChanges).push(record(fields));
   }
 
   /** Adds a change whose old value was erased. As an ordinary change it would look like a creation. */

@@ -17,9 +17,11 @@ import {
   priorDocument,
 } from './changes.ts';
 import { byPath, type HistoryIndexes, type Place } from './history-index.ts';
+import type { HistoryRecords } from './history-records.ts';
 
 export interface DiffQuery {
   readonly scope: HistoryScope;
+  readonly records: HistoryRecords;
   readonly from: Version;
   /** Must not be older than `from`. Null for the current version. */
   readonly to: Version | null;
@@ -52,7 +54,7 @@ export function* readDiff(
   query: DiffQuery,
   indexes: HistoryIndexes,
 ): Steps<Checked<Document>> {
-  const { scope, from, limit } = query;
+  const { scope, records, from, limit } = query;
   const [present, to] = [view.version(), query.to ?? view.version()];
   const found = yield* indexes.complete(view, from);
   if (found.type === 'problem') return found;
@@ -76,9 +78,11 @@ export function* readDiff(
     if (meter.shouldYieldAfter(1)) yield;
     if (!scope.covers(change)) continue;
     const later = index.next(change, to, present);
-    const before = priorDocument(change.kind, change.before);
+    const before = priorDocument(change.kind, change.before, records);
     const after =
-      later === undefined ? presentDocument(view, change) : priorDocument(change.kind, later.before);
+      later === undefined
+        ? presentDocument(view, change, records)
+        : priorDocument(change.kind, later.before, records);
     const length = lengthOf(before) + lengthOf(after);
     if (meter.shouldYieldAfter(costOf(change), length)) yield;
     if (isSameDocument(before, after)) continue;

@@ -15,10 +15,12 @@ import {
   priorDocument,
 } from './changes.ts';
 import type { HistoryIndex, HistoryIndexes } from './history-index.ts';
+import type { HistoryRecords } from './history-records.ts';
 import type { RequestedScope } from './history-scope.ts';
 
 interface HistoryQuery {
   readonly scope: RequestedScope;
+  readonly records: HistoryRecords;
   /** Only versions before this one are listed. Null for all. */
   readonly before: Version | null;
   readonly limit: number;
@@ -77,7 +79,7 @@ export function* readHistoryPage(
     if (isListed) listed += 1;
     pageCharacters += charactersOf(changes) + (changes?.length ?? 0) * CHANGE_OVERHEAD_CHARACTERS;
   }
-  const values = new AfterValues(valuesAt(newest, view, yield* indexes.after(view, newest)));
+  const values = new AfterValues(valuesAt(newest, view, yield* indexes.after(view, newest), query.records));
   const changes: Document[] = [];
   for (const entry of entries) {
     const document = yield* entryDocument(view, entry, query, values, meter);
@@ -91,12 +93,13 @@ function charactersOf(changes: HistoryEntry['changes']): number {
 }
 
 /** Returns a function that finds the value of a path at a version. Its result is undefined if the value is unknown. */
-function valuesAt(at: Version, view: StateView, index: HistoryIndex) {
+function valuesAt(at: Version, view: StateView, index: HistoryIndex, records: HistoryRecords) {
   const [unlisted] = index.unlistedBetween(at, view.version());
   return (change: HistoryChange): Document | undefined => {
     const later = index.next(change, at, unlisted ?? view.version());
-    if (later !== undefined) return later.isErased ? undefined : priorDocument(change.kind, later.before);
-    return unlisted === undefined ? presentDocument(view, change) : undefined;
+    if (later !== undefined)
+      return later.isErased ? undefined : priorDocument(change.kind, later.before, records);
+    return unlisted === undefined ? presentDocument(view, change, records) : undefined;
   };
 }
 
@@ -131,7 +134,7 @@ class AfterValues {
 function* entryDocument(
   view: StateView,
   { version, time, author, changes, isUndoable }: HistoryEntry,
-  { branches, namesOwners }: HistoryQuery,
+  { records, branches, namesOwners }: HistoryQuery,
   values: AfterValues,
   meter: StepMeter,
 ): Steps<Document | null> {
@@ -156,14 +159,14 @@ function* entryDocument(
       continue;
     }
     const after = values.of(change);
-    const before = priorDocument(change.kind, change.before);
+    const before = priorDocument(change.kind, change.before, records);
     values.replace(change, before);
     const isUnchanged = after !== undefined && isSameDocument(before, after);
     if (!isUnchanged) changed.add(change, { before, after });
     if (meter.shouldYieldAfter(costOf(change), charactersIn(change))) yield;
   }
   if (changed.length === 0) return null;
-  const owners = namesOwners && { owners: yield* readOwners(view, { version, changes }, meter) };
+  const owners = namesOwners && { owners: yield* readOwners(view, { version, changes }, records, meter) };
   return record({ ...head, ...changed.fields('changed'), ...owners });
 }
 
@@ -171,6 +174,7 @@ function* entryDocument(
 function* readOwners(
   view: StateView,
   { version, changes }: { readonly version: Version; readonly changes: readonly HistoryChange[] },
+  records: HistoryRecords,
   meter: StepMeter,
 ): Steps<Document> {
   const addresses = changes.flatMap(({ kind, path }) => {
@@ -179,8 +183,8 @@ function* readOwners(
   });
   const owners = new Map<string, Document>();
   for (const address of new Set(addresses)) {
-    const binding = view.registry().binding(address);
-    if (binding !== undefined && binding.since <= version) owners.set(address, binding.host);
+    const owner = records.ownerSince(view, address, version);
+    if (owner !== undefined) owners.set(address, owner);
     if (meter.shouldYieldAfter(QUERY_COST, 0)) yield;
   }
   return owners;

@@ -1,24 +1,28 @@
+import type { Operations } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
-import type { Reach } from '../../client/vm/delivery.ts';
+import type { WritePreviewBody } from '../../client/dry-runs.ts';
 import type { Identity } from '../../core/credentials/credential.ts';
-import { ok } from '../../core/http/problem.ts';
+import type { ApiRequest } from '../../core/http/api-request.ts';
+import { type Checked, ok } from '../../core/http/problem.ts';
 import { detailsOf, textOf, type Warning } from '../../core/http/warning-list.ts';
-import { documentAnswer, documentResponses, FORMAT_QUERY } from '../../core/manage/base/common.ts';
+import {
+  documentAnswer,
+  documentResponses,
+  FORMAT_QUERY,
+  type ManageParts,
+} from '../../core/manage/base/common.ts';
 import { DETAILS } from '../../core/manage/base/details-schema.ts';
 import type { CheckedWrite } from '../../core/manage/base/write-plan.ts';
 import { problemOf } from '../../core/manage/write/write-problems.ts';
 import { type Document, documentOf, record } from '../../core/render/document.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import type { Result } from '../../core/routing/context.ts';
-import { queryOf, type ShapeOf, SWITCH } from '../../core/routing/schemas.ts';
+import { queryOf, SWITCH } from '../../core/routing/schemas.ts';
 import { inTurns } from '../../core/scheduler.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
-import type { DeliveryParts } from '../../vm/delivery/delivery-parts.ts';
-import type { ReachReport } from '../../vm/delivery/reach/reach.ts';
-import { findReachIfAsked } from '../../vm/delivery/reach/reach.ts';
-import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from './changes.ts';
+import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument } from './changes.ts';
+import type { HistoryRecords } from './history-records.ts';
 import { mayReadChange } from './history-scope.ts';
 
 // The query and the response of a preview, which tries a write and stores nothing. All preview routes share them.
@@ -35,96 +39,83 @@ const PREVIEW_QUERY = queryOf(
   }),
 );
 
-const REACH = z.object({
-  hosts: z.int(),
-  addresses: z.int(),
-  ranges: z.int(),
-  exact: z.boolean(),
-  refused: z
-    .int()
-    .describe(
-      'The number of guests that sent a request in the last 24 hours, and that would be refused after the write',
-    ),
-  refusedExact: z.boolean().describe('False if the request logs are incomplete, so `refused` may be too low'),
-} satisfies ShapeOf<Reach>);
-const VALUES = z.object({
-  count: z.int(),
-  paths: z.array(z.string()).describe('The paths of the first 50 values'),
-  exact: z.boolean().describe('False if the node has not checked all values, so `count` may be too low'),
-} satisfies ShapeOf<ValueList>);
-const NAME = z.string().nullable();
-const EFFECT = z.object({
-  host: NAME,
-  address: NAME,
-  range: NAME,
-  gains: VALUES,
-  losses: VALUES,
-} satisfies ShapeOf<AccessEffect>);
+export type ReachField = 'reach' | 'effects' | 'effectsTruncated' | 'emptyTargets';
 
-const PREVIEW_RESPONSES = documentResponses(
-  'What the write would do. Nothing is written. If the write would be refused, so is its preview',
-  z
-    .object({
-      changes: z
-        .array(CHANGE)
-        .describe('The changes that the write would make, limited to those that the caller may read'),
-      records: RECORDS,
-      truncated: z.boolean().describe('Whether there are more changes than these'),
-      warnings: z.array(z.string()),
-      warningDetails: z
-        .array(z.union([DETAILS, z.null()]))
-        .optional()
-        .describe('The details of each item in `warnings`. Absent if no warning has details'),
-      undo: z.boolean().describe('Whether the write could be undone'),
-      reach: REACH.optional().describe(
-        'How many hosts, addresses and ranges the write affects. Present with `reach=true`, if the caller may read hosts and rules',
-      ),
-      effects: z
-        .array(EFFECT)
-        .optional()
-        .describe('With `reach`: the existing values that each client would gain or lose access to'),
-      effectsTruncated: z
-        .boolean()
-        .optional()
-        .describe('Whether `effects` is incomplete, because too many mappings and rules change'),
-      emptyTargets: z
-        .array(z.string())
-        .optional()
-        .describe('With `reach`: up to 20 paths that mappings would newly point to, but that have no data'),
-    } satisfies WideShapeOf<WritePreviewBody>)
-    .meta({ id: 'WritePreview' }),
-);
-
-export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
-  route: Route,
-  names: { readonly path: string; readonly operationId: string },
-): Route {
-  const request = { ...route.request, query: PREVIEW_QUERY };
-  return { ...route, ...names, request, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
+/** Tells what a write would mean for guests. Implemented by `vm/delivery/reach`. */
+export interface PreviewReach {
+  /** Describes the fields that `find` adds to the response. */
+  readonly fields: WideShapeOf<Pick<WritePreviewBody, ReachField>>;
+  find(
+    http: ApiRequest,
+    write: { readonly preview: Preview; readonly operations: Operations },
+  ): Promise<Checked<ReachReport>>;
 }
 
-/** Tries a checked write on the current state, and describes what it would do. */
-export async function preview(
-  { command, plan, request, review, mayReadRules }: CheckedWrite,
-  parts: DeliveryParts,
-): Promise<Result> {
-  // A brief preview may leave out changes. Finding the reach of a write needs them all.
-  const isBrief = request.search?.get('brief') === 'true' && request.search.get('reach') !== 'true';
-  const outcome = (await parts.replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
-  if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
-  const { result, version } = outcome;
-  if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
-  const tried = { preview: outcome, operations: command.operations };
-  const reach = mayReadRules ? await findReachIfAsked(request, tried, parts) : ok(null);
-  if (reach.type === 'problem') return reach.problem;
-  const { document } = await inTurns(
-    previewDocument(
-      outcome,
-      { warnings: await review(outcome.access), reach: reach.value },
-      request.identity,
-    ),
+/** All fields but `warnings` become fields of the response. */
+type ReachReport = Pick<WritePreviewBody, ReachField> & { readonly warnings: readonly Warning[] };
+
+interface PreviewParts extends Pick<ManageParts, 'replica' | 'hostWrites'> {
+  readonly historyRecords: HistoryRecords;
+  readonly reach: PreviewReach;
+}
+
+const previewResponses = ({ historyRecords, reach }: PreviewParts) =>
+  documentResponses(
+    'What the write would do. Nothing is written. If the write would be refused, so is its preview',
+    z
+      .object({
+        changes: z
+          .array(CHANGE)
+          .describe('The changes that the write would make, limited to those that the caller may read'),
+        records: historyRecords.schema,
+        truncated: z.boolean().describe('Whether there are more changes than these'),
+        warnings: z.array(z.string()),
+        warningDetails: z
+          .array(z.union([DETAILS, z.null()]))
+          .optional()
+          .describe('The details of each item in `warnings`. Absent if no warning has details'),
+        undo: z.boolean().describe('Whether the write could be undone'),
+      } satisfies WideShapeOf<Omit<WritePreviewBody, ReachField>>)
+      .extend(reach.fields)
+      .meta({ id: 'WritePreview' }),
   );
-  return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
+
+export class Previews {
+  readonly #parts: PreviewParts;
+  readonly #responses: ReturnType<typeof previewResponses>;
+
+  constructor(parts: PreviewParts) {
+    this.#parts = parts;
+    this.#responses = previewResponses(parts);
+  }
+
+  /** Returns the route that previews the writes of `route`. */
+  routeOf<Route extends { readonly summary: string; readonly request: object }>(
+    route: Route,
+    names: { readonly path: string; readonly operationId: string },
+  ): Route {
+    const request = { ...route.request, query: PREVIEW_QUERY };
+    return { ...route, ...names, request, summary: `Preview: ${route.summary}`, responses: this.#responses };
+  }
+
+  /** Tries a checked write on the current state, and describes what it would do. */
+  async run({ command, plan, request, review, mayReadRules }: CheckedWrite): Promise<Result> {
+    const { replica, hostWrites, historyRecords } = this.#parts;
+    const wantsReach = request.search?.get('reach') === 'true';
+    // A brief preview may leave out changes. Finding the reach of a write needs them all.
+    const isBrief = request.search?.get('brief') === 'true' && !wantsReach;
+    const outcome = (await replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
+    if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
+    const { result, version } = outcome;
+    if (result.type !== 'applied' && result.type !== 'repeated')
+      return problemOf(result, plan, mayReadRules, hostWrites);
+    const tried = { preview: outcome, operations: command.operations };
+    const reach = mayReadRules && wantsReach ? await this.#parts.reach.find(request.http, tried) : ok(null);
+    if (reach.type === 'problem') return reach.problem;
+    const found = { warnings: await review(outcome), reach: reach.value };
+    const { document } = await inTurns(previewDocument(outcome, found, request.identity, historyRecords));
+    return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
+  }
 }
 
 const NO_PREVIEWS = {
@@ -138,12 +129,13 @@ function* previewDocument(
   { result, changes, isTruncated }: Preview,
   { warnings, reach }: { readonly warnings: readonly Warning[]; readonly reach: ReachReport | null },
   identity: Identity,
+  records: HistoryRecords,
 ): Steps<{ readonly document: Document }> {
   const [list, meter] = [new ChangeList(), new StepMeter()];
-  for (const change of changes.filter((one) => mayReadChange(identity, one))) {
+  for (const change of changes.filter((one) => mayReadChange(identity, one, records))) {
     const [before, after] = [
-      priorDocument(change.kind, change.before),
-      priorDocument(change.kind, change.after),
+      priorDocument(change.kind, change.before, records),
+      priorDocument(change.kind, change.after, records),
     ];
     if (!isSameDocument(before, after)) list.add(change, { before, after });
     if (meter.shouldYieldAfter(costOf(change))) yield;

@@ -29,7 +29,6 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, type ShapeOf, SWITCH, wholeNumber } from '../../core/routing/schemas.ts';
 import { nextTurn } from '../../core/scheduler.ts';
 import type { Steps } from '../../core/steps.ts';
-import { previewOf } from '../../extensions/history/preview.ts';
 import { MAX_NETWORKS, networkShape, readNetwork, tokensDropped } from '../networks/networks.ts';
 import { keyCommands } from '../sessions/policy.ts';
 import type { SessionRouteParts } from '../sessions/session-parts.ts';
@@ -172,8 +171,8 @@ function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
   };
   const path = '/v1/networks-preview/:name{[^]+}';
   const previews = [
-    previewOf(put, { path, operationId: 'previewSetNetwork' }),
-    previewOf(patch, { path, operationId: 'previewPatchNetwork' }),
+    parts.previews.routeOf(put, { path, operationId: 'previewSetNetwork' }),
+    parts.previews.routeOf(patch, { path, operationId: 'previewPatchNetwork' }),
   ];
   for (const route of [put, patch, ...previews]) {
     addRoute(app, route, async (c) => {
@@ -184,7 +183,7 @@ function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
         : respond(c, nameMismatch);
     });
   }
-  for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])
+  for (const route of [remove, parts.previews.routeOf(remove, { path, operationId: 'previewDeleteNetwork' })])
     addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
 }
 

@@ -12,7 +12,6 @@ import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { FEW_VALUES } from '../../core/routing/json-shape.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, type ShapeOf } from '../../core/routing/schemas.ts';
-import { previewOf } from '../../extensions/history/preview.ts';
 import { warningsOfRequiredTokens } from '../enrollment/checks/next-vms.ts';
 import { findSessionProblem, tokensDropped } from '../networks/networks.ts';
 import { MODE, type PolicyChange, settingsFor } from '../sessions/policy.ts';
@@ -95,7 +94,7 @@ export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
   });
   for (const route of [
     set,
-    previewOf(set, { path: '/v1/sessions-preview', operationId: 'previewSetSessions' }),
+    parts.previews.routeOf(set, { path: '/v1/sessions-preview', operationId: 'previewSetSessions' }),
   ])
     addRoute(app, route, (c) =>
       setSessions(c, { body: c.req.valid('json'), isPreview: route !== set }, parts),

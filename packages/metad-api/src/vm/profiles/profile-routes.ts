@@ -22,7 +22,6 @@ import {
 } from '../../core/manage/base/common.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
 import { CONDITIONAL_HEADERS, conditionsOfRecord } from '../../core/manage/write/conditions.ts';
-import { noSuchProfile } from '../../core/manage/write/conflicts.ts';
 import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -35,6 +34,8 @@ import type { Steps } from '../../core/steps.ts';
 import { bootWarnings } from '../boot-files/warnings.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { fileRoutes, PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
+import { noSuchProfile } from '../records/host-conflicts.ts';
+import { FILE_NAMES } from '../records/member-schemas.ts';
 import { PROFILE_INPUT, putProfile } from './profile-commands.ts';
 
 /** SQLite counts this many hosts in about a millisecond. */
@@ -50,7 +51,7 @@ const PROFILE = z
       .describe(
         "Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles. Shown only if set",
       ),
-    files: z.array(z.string()),
+    files: FILE_NAMES,
     hosts: z.int().describe('The number of hosts that use the profile. /v1/hosts?profile=NAME lists them'),
     warnings: z
       .array(z.string())

@@ -22,7 +22,6 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
-import { GRANT, readGrantMapping, readGrantRules } from '../../core/manage/commands/grant.ts';
 import { NETWORK } from '../../core/manage/commands/named-network.ts';
 import type { LeafLimits } from '../../core/manage/commands/tree-commands.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
@@ -30,7 +29,6 @@ import { catchUpWithTags, findUnchanged } from '../../core/manage/read/condition
 import { CONDITIONAL_HEADERS, conditionsAt } from '../../core/manage/write/conditions.ts';
 import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
-import { grantDocument } from '../../core/render/grant-document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { Untyped, WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../core/routing/context.ts';
@@ -40,6 +38,8 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../core/routing/schemas.ts';
 import { inTurns } from '../../core/scheduler.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import { GRANT, readGrantMapping, readGrantRules } from '../records/grant-body.ts';
+import { grantDocument } from '../records/grant-document.ts';
 
 /**
  * The maximum length of a range's grant as JSON. The grant is stored as one record, and is parsed in one step. A page

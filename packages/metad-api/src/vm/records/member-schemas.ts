@@ -1,6 +1,7 @@
 import { SESSION_MODES } from '@metad/kv-store/internal/vm';
 import { z } from 'zod';
 import { type HostMemberChanges, mapMembers } from '../../client/vm/host-members.ts';
+import type { BootFile } from '../../client/vm/managed-hosts.ts';
 import type { ShapeOf } from '../../core/routing/schemas.ts';
 
 const MODE = z.enum(SESSION_MODES);
@@ -22,3 +23,6 @@ export function describedMembers<Members extends HostMemberChanges>(place: 'requ
   });
   return shape as ShapeOf<Members>;
 }
+
+/** The names of boot files in a response. The OpenAPI document allows any string. */
+export const FILE_NAMES = z.array(z.string() as z.ZodType<BootFile>);

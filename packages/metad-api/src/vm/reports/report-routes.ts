@@ -14,7 +14,6 @@ import {
   READ_QUERY,
 } from '../../core/manage/base/common.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
-import { noSuchHost } from '../../core/manage/write/conflicts.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -24,6 +23,7 @@ import { needs, queryOf, type ShapeOf } from '../../core/routing/schemas.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
 import { readNetwork } from '../networks/networks.ts';
+import { noSuchHost } from '../records/host-conflicts.ts';
 import type { BootReport } from './report-body.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { claimedVersion } from '../../client/claim.ts';
-import { describeRefusal } from '../../client/vm/not-enrolled.ts';
+import { describeRefusal, type EnrollmentRefusal, isKnownRefusal } from '../../client/vm/not-enrolled.ts';
 import { withItem, withoutItem } from '../../core/compact-set.ts';
 import { type Answer, reportsFault } from '../../core/http/answer.ts';
 import type { ApiRequest } from '../../core/http/api-request.ts';
@@ -136,7 +136,7 @@ export class Recorder implements RequestRecorder {
       entry.status = status;
       entry.version = version;
       entry.reason = reason;
-      entry.notEnrolled = reason === null ? null : (tracked.notEnrolled ?? null);
+      entry.notEnrolled = reason === null ? null : notEnrolledOf(tracked);
       if (status !== STATUS_OF.notFound) entry.reasonRevision = 0;
       if (!isWithdrawn && showsState(tracked, answer)) {
         // A long poll has made its claim when it began, and the guest may have made a newer one since.
@@ -247,14 +247,15 @@ export class Recorder implements RequestRecorder {
   #explain(tracked: TrackedRequest, error: ErrorResponse): string {
     const { answer, isWithdrawn, record, entry } = error;
     const dependsOnlyOnEntitlement =
-      !tracked.notEnrolled &&
+      !tracked.refusalReason &&
       answer.status === STATUS_OF.notFound &&
       !isWithdrawn &&
       record !== null &&
       record.category.type !== 'nobody';
     const isReasonCached = dependsOnlyOnEntitlement && entry?.reasonRevision === record.revision;
     if (entry !== null) entry.reasonRevision = dependsOnlyOnEntitlement ? record.revision : 0;
-    if (tracked.notEnrolled) return this.#log.intern(describeRefusal(tracked.notEnrolled));
+    const notEnrolled = notEnrolledOf(tracked);
+    if (notEnrolled !== null) return this.#log.intern(describeRefusal(notEnrolled));
     return (
       (isReasonCached ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(tracked, error)))
     );
@@ -351,4 +352,8 @@ export function shortened(text: string): string {
  */
 function asText(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, encodeURIComponent);
+}
+
+function notEnrolledOf({ refusalReason }: ObservedRequest): EnrollmentRefusal | null {
+  return refusalReason && isKnownRefusal(refusalReason) ? refusalReason : null;
 }

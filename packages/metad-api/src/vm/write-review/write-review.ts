@@ -1,7 +1,8 @@
 import { isUndo } from '@metad/kv-store/internal';
-import { type AccessChange, namesProfile } from '@metad/kv-store/internal/vm';
+import { type AccessChange, dataPathOfCondition, namesProfile } from '@metad/kv-store/internal/vm';
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
+import type { HostWrites } from '../../core/manage/base/host-writes.ts';
 import type { ReviewedWrite, WriteToReview } from '../../core/manage/base/write-plan.ts';
 import { inTurns } from '../../core/scheduler.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-warnings.ts';
@@ -18,7 +19,10 @@ import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/f
 import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
 import { refuseLosingRule } from '../isolation/losing-rules.ts';
 import type { WideReaders } from '../isolation/wide-readers.ts';
+import { describeConflict } from '../records/host-conflicts.ts';
+import { readAccessChanges } from './access-changes.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
+import { needsOfCommand, needsOfUndo, withoutPresentModes } from './host-permissions.ts';
 import { warningsOf } from './warnings.ts';
 
 /** Replaces the isolation warnings for a sender that may not read hosts and rules. */
@@ -31,8 +35,19 @@ interface ReviewParts extends DeliveryParts {
   readonly gatewayWatch: GatewayWatch;
 }
 
+export function createHostWrites(parts: ReviewParts): HostWrites {
+  return {
+    needsOf: needsOfCommand,
+    needsOfUndo,
+    withoutUnchanged: withoutPresentModes,
+    review: (write) => reviewWrite(write, parts),
+    describeConflict,
+    dataPathOf: dataPathOfCondition,
+  };
+}
+
 /** Runs the checks of all features on a write before it is proposed. Only the first five checks can refuse the write. */
-export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Checked<ReviewedWrite>> {
+async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Checked<ReviewedWrite>> {
   const { operations, identity, mayReadRules } = write;
   const { feed } = parts;
   const hosts =
@@ -71,7 +86,11 @@ export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Pro
     : new Map();
   return ok({
     operations: tenants.value.operations,
-    review: (access) => collectWarnings({ ...write, access, warnings, bootChanges, newTenants }, parts),
+    async review(outcome) {
+      const access =
+        outcome?.type === 'applied' ? await readAccessChanges(outcome, parts) : (outcome?.access ?? []);
+      return await collectWarnings({ ...write, access, warnings, bootChanges, newTenants }, parts);
+    },
   });
 }
 

@@ -35,7 +35,8 @@ import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { DETAILS } from './details-schema.ts';
-import type { CheckedWrite, ReviewedWrite, WriteToReview } from './write-plan.ts';
+import type { HostWrites } from './host-writes.ts';
+import type { CheckedWrite } from './write-plan.ts';
 
 // Helpers that most routes of the manage API use: the parts of the node, common query parameters, and functions that
 // respond with a document.
@@ -56,8 +57,7 @@ export interface ManageParts {
   readonly scheduler: ReadScheduler;
   readonly settings: MetadSettings;
   readonly clock: Clock;
-  /** Checks a write that changes more than data. Implemented by `vm/write-review`. */
-  readonly reviewWrite?: (write: WriteToReview) => Promise<Checked<ReviewedWrite>>;
+  readonly hostWrites?: HostWrites;
   /** Tries a write without storing it. Implemented by `extensions/history`. */
   readonly preview?: (write: CheckedWrite) => Promise<Result>;
   /** Reads a branch at an earlier version. Implemented by `extensions/history`. */

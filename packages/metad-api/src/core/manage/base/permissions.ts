@@ -1,18 +1,10 @@
 import type { ContentCommand, HistoryChange, Operations, Precondition, Version } from '@metad/kv-store';
-import {
-  isAdminCommand,
-  isLeaseCommand,
-  isRegistryCommand,
-  isUndo,
-  ROOT,
-  type StateView,
-} from '@metad/kv-store/internal';
-import { isRecordKind } from '@metad/kv-store/internal/vm';
+import { isLeaseCommand, isUndo, ROOT, type StateView } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';
 import { advised, atItem, type Problem } from '../../http/problem.ts';
-import { needsOfCommand, needsOfUndo } from './host-permissions.ts';
+import { type HostWrites, isFeatureKind } from './host-writes.ts';
 import type { WritePlan } from './write-plan.ts';
 
 // Checks the scopes of a credential for reads and writes whose paths cannot be listed in the route's declaration. In
@@ -40,8 +32,9 @@ export function findWriteLack(
   view: StateView,
   identity: Identity,
   { operations, preconditions = [], listedAs, items }: WritePlan,
+  hosts: HostWrites | undefined,
 ): Problem | null {
-  if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
+  if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version, hosts);
   if (identity.scopes.admin !== undefined) return null;
   const at = (list: 'if' | 'do', index: number, lack: Problem): Problem =>
     listedAs === undefined ? lack : atItem(list, index, lack);
@@ -50,7 +43,7 @@ export function findWriteLack(
     if (lack !== null) return at('if', i, lack);
   }
   for (const [i, operation] of operations.entries()) {
-    const lack = findOperationLack(view, identity, operation);
+    const lack = findOperationLack(view, identity, operation, hosts);
     if (lack !== null) return at('do', items?.[i] ?? i, lack);
   }
   return null;
@@ -69,17 +62,18 @@ function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | nu
   return needs.map((need) => findLack(identity, need)).find((lack) => lack !== null) ?? null;
 }
 
-function findOperationLack(view: StateView, identity: Identity, operation: ContentCommand): Problem | null {
-  if (isRegistryCommand(operation)) return findFirstLack(identity, needsOfCommand(view, operation));
+function findOperationLack(
+  view: StateView,
+  identity: Identity,
+  operation: ContentCommand,
+  hosts: HostWrites | undefined,
+): Problem | null {
   if (isLeaseCommand(operation) && 'name' in operation)
     return findLack(identity, { scopes: ['write'], path: operation.name });
-  if (isAdminCommand(operation)) return findLack(identity, ADMIN);
   switch (operation.type) {
     case 'setRules':
     case 'deleteRules':
       return findLack(identity, CHANGE_GRANTS);
-    case 'setSettings':
-      return findLack(identity, ADMIN);
     case 'merge':
     case 'replace':
     case 'delete':
@@ -91,7 +85,7 @@ function findOperationLack(view: StateView, identity: Identity, operation: Conte
       }
       return null;
     default:
-      return unreachable(operation);
+      return findFirstLack(identity, hosts?.needsOf(view, operation) ?? [ADMIN]);
   }
 }
 
@@ -139,7 +133,12 @@ const CHANGED_SETTINGS: Problem = {
  *   which paths changed.
  * - The version has no entry. It may have changed everything, so the undo needs `write` and `rules` for all paths.
  */
-function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
+function findUndoLack(
+  view: StateView,
+  identity: Identity,
+  version: Version,
+  hosts: HostWrites | undefined,
+): Problem | null {
   const page = { before: version, limit: 1 };
   const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
     (one) => one.version === version,
@@ -149,10 +148,8 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   // This version does not exist yet, but an admin could create it before the undo is applied.
   if (version > view.version())
     return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS) ?? NOT_YET;
-  for (const { kind, path: name, before } of entry?.changes ?? view.effects().keptRecords(version)) {
-    if (isRecordKind(kind) && findFirstLack(identity, needsOfUndo(view, { kind, name, before })) !== null)
-      return CHANGED_MORE;
-  }
+  for (const need of hosts?.needsOfUndo(view, version, entry?.changes ?? null) ?? [ADMIN])
+    if (findLack(identity, need) !== null) return CHANGED_MORE;
   const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS);
   if (lack === null || entry === undefined) return lack;
   // The version can't be undone any more, so the undo has no effect. However, the request may be a retry, which must
@@ -163,7 +160,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
     view.kept().isWithin(version, kind, paths);
   const isAllowed =
     entry.changes?.every(({ kind, path }) =>
-      kind === 'data' ? allows(identity, 'write', path) : mayChangeGrants || isRecordKind(kind),
+      kind === 'data' ? allows(identity, 'write', path) : mayChangeGrants || isFeatureKind(kind),
     ) ??
     (changedOnlyWithin('data', identity.scopes.write) &&
       (mayChangeGrants || (changedOnlyWithin('mapping') && changedOnlyWithin('rules'))));

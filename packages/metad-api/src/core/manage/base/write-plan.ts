@@ -1,5 +1,5 @@
-import type { Operations, Precondition, WriteCommand } from '@metad/kv-store';
-import type { AccessChange } from '@metad/kv-store/internal/vm';
+import type { Operations, Precondition, Version, WriteCommand } from '@metad/kv-store';
+import type { Preview } from '@metad/kv-store/internal';
 import type { Identity } from '../../credentials/credential.ts';
 import type { Warning } from '../../http/warning-list.ts';
 import type { Document } from '../../render/document.ts';
@@ -53,9 +53,15 @@ export interface WriteToReview {
 export interface ReviewedWrite {
   /** The operations to propose. The review may have added some. */
   readonly operations: Operations;
-  /** Returns the warnings, after the write was applied or previewed. `access` lists the changes of who can read what. */
-  readonly review: (access: readonly AccessChange[]) => Promise<readonly Warning[]>;
+  /** Returns the warnings, after the write was applied or previewed. Null: it has not changed who can read what. */
+  readonly review: (outcome: AppliedWrite | PreviewedWrite | null) => Promise<readonly Warning[]>;
 }
+
+export type AppliedWrite = { readonly type: 'applied'; readonly version: Version } & Pick<
+  WriteCommand,
+  'author' | 'operations'
+>;
+type PreviewedWrite = { readonly type: 'previewed' } & Preview;
 
 /** A write that has passed the checks of this node. */
 export interface CheckedWrite {

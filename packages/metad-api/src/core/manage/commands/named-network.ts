@@ -1,7 +1,7 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { clientInAnySpelling, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../../http/client-name.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { PortContext } from '../../routing/context.ts';
 
 // The query parameter `network` lets a request leave out the `@red` of a client such as `10.0.0.5@red`.
@@ -36,6 +36,18 @@ export function clientIn(network: NamedNetwork, text: string): string | null {
   if (client === null || network === null) return client;
   if (!text.includes('@')) return inNetwork(client, network);
   return networkNameOf(client) === network ? client : null;
+}
+
+/** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`. */
+export function readClient(text: string): Checked<string> {
+  const client = clientInAnySpelling(text);
+  if (client !== null) return ok(client);
+  const cause = `${JSON.stringify(text.slice(0, 200))} is not an address`;
+  return refuse(
+    text.includes('/')
+      ? advised(badRequest(cause), 'ranges are at /v1/ranges', 'useRange')
+      : badRequest(`${cause}; expected one such as 10.0.0.5 or 10.0.0.5@red`),
+  );
 }
 
 /** Says why `clientIn` has refused a text. */

@@ -1,11 +1,16 @@
 import type { Obstacle, Precondition, Version } from '@metad/kv-store';
 import { isUndo } from '@metad/kv-store/internal';
-import { dataPathOfCondition } from '@metad/kv-store/internal/vm';
 import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, isShedWrite, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
+import type { HostWrites } from '../base/host-writes.ts';
 import type { WritePlan } from '../base/write-plan.ts';
-import { describeConflict, describeLeaseConflict, describeShapeConflict } from './conflicts.ts';
+import { describeLeaseConflict, describeShapeConflict } from './conflicts.ts';
+
+const HOST_CONFLICT: Problem = {
+  reason: 'conflict',
+  message: 'this write conflicts with the record of a host',
+};
 
 /**
  * Returns the problem for a write that was not applied, or whose outcome is unknown. Names of hosts and clients appear
@@ -15,10 +20,11 @@ export function problemOf(
   outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
   plan: WritePlan,
   mayReadRules: boolean,
+  hosts?: HostWrites,
 ): Problem {
   switch (outcome.type) {
     case 'preconditionFailed':
-      return describeFailed(plan, outcome);
+      return describeFailed(plan, outcome, hosts);
     case 'keyReused':
       return {
         reason: 'keyReused',
@@ -28,11 +34,10 @@ export function problemOf(
       return describeLeaseConflict(outcome.conflict);
     case 'shapeConflict':
       return describeShapeConflict(outcome.conflict);
-    case 'hostConflict':
-      return describeConflict(outcome.conflict, {
-        isUndoing: isUndo(plan.operations),
-        mayRead: mayReadRules,
-      });
+    case 'hostConflict': {
+      const sender = { isUndoing: isUndo(plan.operations), mayRead: mayReadRules };
+      return hosts?.describeConflict(outcome.conflict, sender) ?? HOST_CONFLICT;
+    }
     case 'undoRefused':
       return describeObstacle(outcome.obstacle, mayReadRules);
     case 'refused':
@@ -86,19 +91,20 @@ function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrite
 function describeFailed(
   { preconditions = [], listedAs }: WritePlan,
   { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
+  hosts: HostWrites | undefined,
 ): Problem {
   const condition = preconditions[index];
   assert(condition !== undefined, 'the failed precondition is one of the plan');
-  const message = describeFailure(condition, version);
+  const message = describeFailure(condition, version, hosts);
   const problem: Problem = { reason: 'preconditionFailed', message };
   return listedAs === undefined ? problem : atItem(listedAs, index, problem);
 }
 
-function describeFailure(condition: Precondition, now: Version): string {
+function describeFailure(condition: Precondition, now: Version, hosts: HostWrites | undefined): string {
   const { tree, path } = condition;
   if (tree === 'setting') return `the setting ${path.slice(1)} has changed`;
   if (tree === 'hostData' || tree === 'profileData')
-    return `${dataPathOfCondition(condition)} has changed after the version in If-Match, or the version of its last change is unknown; read it again before you retry`;
+    return `${hosts?.dataPathOf(condition) ?? path} has changed after the version in If-Match, or the version of its last change is unknown; read it again before you retry`;
   const name = nameOfChanged({
     kind: tree,
     name: tree === 'data' || tree === 'mapping' ? path : path.slice(1),

@@ -23,11 +23,9 @@ import { queryOf, response } from '../../routing/schemas.ts';
 import { inTurns, nextTurn } from '../../scheduler.ts';
 import { QUERY_COST, StepMeter } from '../../steps.ts';
 import { contentOf, documentAnswer, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
-import { withoutPresentModes } from '../base/host-permissions.ts';
 import { findReadLack, findWriteLack, isAdministrative } from '../base/permissions.ts';
 import type { CheckedWrite, WritePlan, WriteRequest } from '../base/write-plan.ts';
 import { isInUse, refusalOf, suspectGrants } from '../commands/suspect-paths.ts';
-import { readAccessChanges } from './access-changes.ts';
 import { LEASE_HEADERS, readWriteLease } from './lease-headers.ts';
 import { problemOf } from './write-problems.ts';
 
@@ -138,7 +136,7 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const sentKey = plan.requestKey ?? plan.idempotencyKey ?? headers['idempotency-key'] ?? '';
   const admitted = needsNoCheck
     ? ok({ operations: plan.operations, idempotencyKey: sentKey })
-    : parts.feed.read((view) => authorizeWrite(view, plan, identity, sentKey));
+    : parts.feed.read((view) => authorizeWrite(view, plan, identity, sentKey, parts));
   if (admitted.type === 'problem') return admitted.problem;
   const { operations, idempotencyKey } = admitted.value;
   const lease = readWriteLease(headers, { identity, operations }, parts);
@@ -151,8 +149,8 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
   const warnings = plan.warnings ?? [];
   const reviewed =
-    parts.reviewWrite && isAdministrative(operations)
-      ? await parts.reviewWrite({ plan, operations, warnings, identity, mayReadRules })
+    parts.hostWrites && isAdministrative(operations)
+      ? await parts.hostWrites.review({ plan, operations, warnings, identity, mayReadRules })
       : ok({ operations, review: () => Promise.resolve(warnings) });
   if (reviewed.type === 'problem') return reviewed.problem;
 
@@ -204,7 +202,7 @@ async function replicate(
   if (outcome.type === 'keyReused' && plan.requestKey)
     outcome = { type: 'applied', version: outcome.version, repeated: true };
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
-  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
+  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules, parts.hostWrites);
   const { version, repeated, isFinal, isUnchanged } = outcome;
   if (plan.document !== undefined)
     return documentAnswer(plan.document, form, {
@@ -213,12 +211,10 @@ async function replicate(
     });
   // A write that changed nothing returns the version of an earlier write, whose changes must not be reviewed as part of
   // this write. A repeated request returns an earlier version too, but must get the warnings of its first attempt.
+  const { author, operations } = command;
   const mayChangeAccess =
-    isAdministrative(command.operations) &&
-    (repeated ? !plan.requestKey : version > versionBefore && !isUnchanged);
-  const warnings = await review(
-    mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
-  );
+    isAdministrative(operations) && (repeated ? !plan.requestKey : version > versionBefore && !isUnchanged);
+  const warnings = await review(mayChangeAccess ? { type: 'applied', version, author, operations } : null);
   const lines = warnings.map((one) => `warning: ${textOf(one)}`);
   const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
   const marks = { ...(isFinal && FINAL), ...(isUnchanged && UNCHANGED), ...(repeated && REPLAYED) };
@@ -236,12 +232,13 @@ function authorizeWrite(
   plan: WritePlan,
   identity: Identity,
   idempotencyKey: string,
+  { hostWrites }: ManageParts,
 ): Checked<Pick<WriteCommand, 'operations' | 'idempotencyKey'>> {
   const operations =
-    isUndo(plan.operations) || allows(identity, 'admin')
+    isUndo(plan.operations) || allows(identity, 'admin') || hostWrites === undefined
       ? plan.operations
-      : withoutPresentModes(view, plan.operations);
-  const lack = findWriteLack(view, identity, { ...plan, operations });
+      : hostWrites.withoutUnchanged(view, plan.operations);
+  const lack = findWriteLack(view, identity, { ...plan, operations }, hostWrites);
   if (lack !== null) return refuse(lack);
   const key = admitWrite(view, identity, { operations, idempotencyKey });
   return key.type === 'ok' ? ok({ operations, idempotencyKey: key.value }) : key;

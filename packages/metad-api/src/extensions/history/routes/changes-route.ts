@@ -20,9 +20,10 @@ import { respond } from '../../../core/routing/respond.ts';
 import { needs, queryOf } from '../../../core/routing/schemas.ts';
 import { type ChangeQuery, readChangePage } from '../change-page.ts';
 import { CHANGE } from '../changes.ts';
+import type { HistoryRecords } from '../history-records.ts';
 import { findHistoryLack, readScope } from '../history-scope.ts';
 import type { HistoryWaits } from '../history-waits.ts';
-import { type HistoryParts, MAX_LIMIT, PARTIAL, QUERY, VERSION_CHANGES } from './history-routes.ts';
+import { entrySchema, type HistoryParts, MAX_LIMIT, PARTIAL, QUERY } from './history-routes.ts';
 
 type Parts = HistoryParts & { readonly historyWaits: HistoryWaits };
 
@@ -31,17 +32,19 @@ const CHANGES_QUERY = QUERY.extend({
   path: z.string().default('/'),
   partial: PARTIAL,
 });
-const PAGE = z.object({
-  changes: z.array(z.object({ ...VERSION_CHANGES.shape, changed: z.array(CHANGE) })),
-  next: z
-    .int()
-    .describe(
-      'The value of "from" for the next request. It also advances past versions without matching changes',
-    ),
-} satisfies WideShapeOf<ChangePage>);
+const pageSchema = (records: HistoryRecords) =>
+  z.object({
+    changes: z.array(z.object({ ...entrySchema(records).shape, changed: z.array(CHANGE) })),
+    next: z
+      .int()
+      .describe(
+        'The value of "from" for the next request. It also advances past versions without matching changes',
+      ),
+  } satisfies WideShapeOf<ChangePage>);
 
 /** `/v1/changes`: the changes after a version, for programs that follow the state. */
 export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): void {
+  const records = parts.historyRecords;
   const route = createRoute({
     method: 'get',
     path: '/v1/changes',
@@ -53,7 +56,7 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     parameters: waitParameters('Wait for a change'),
     responses: documentResponses(
       'A page of changes. After status 410, get the current version, read the data again, and continue from that version',
-      PAGE,
+      pageSchema(records),
     ),
   });
   addRoute(app, route, async (c) => {
@@ -64,7 +67,7 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     const refusal =
       (query.partial === 'true' ? null : findHistoryLack(asked)) ?? findPathProblem(asked.path, settings);
     if (refusal !== null) return respond(c, refusal);
-    const scope = readScope(asked, treeKinds);
+    const scope = readScope(asked, treeKinds, records);
     if (scope.type === 'problem') return respond(c, scope.problem);
     const waitMs = readWaitMs(search, settings);
     if (waitMs.type === 'problem') return respond(c, waitMs.problem);
@@ -77,7 +80,7 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
       versionOf(query.from ?? feed.version),
       Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT),
     ];
-    return respond(c, await poll(c.var, { scope: scope.value, from, limit }, waitMs.value, parts));
+    return respond(c, await poll(c.var, { scope: scope.value, records, from, limit }, waitMs.value, parts));
   });
 }
 

@@ -24,14 +24,19 @@ import type { PortApp } from '../../../core/routing/context.ts';
 import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, REST, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
-import { CHANGE, RECORDS } from '../changes.ts';
+import { CHANGE } from '../changes.ts';
 import { readDiff, readDiffCursor } from '../diff.ts';
 import type { HistoryIndexes } from '../history-index.ts';
 import { readHistoryPage } from '../history-page.ts';
+import type { HistoryRecords } from '../history-records.ts';
 import { findHistoryLack, HISTORY_TREES, readScope } from '../history-scope.ts';
-import { previewOf } from '../preview.ts';
+import type { Previews } from '../preview.ts';
 
-export type HistoryParts = ManageParts & { readonly historyIndexes: HistoryIndexes };
+export interface HistoryParts extends ManageParts {
+  readonly historyIndexes: HistoryIndexes;
+  readonly historyRecords: HistoryRecords;
+  readonly previews: Previews;
+}
 
 export const MAX_LIMIT = 1000;
 const MAX_AUTHOR_CHARACTERS = 1024;
@@ -62,66 +67,70 @@ const DIFF_QUERY = QUERY.extend({
   cursor: z.string().optional().describe('The cursor that the previous page returned'),
 });
 
-export const VERSION_CHANGES = z
-  .object({
-    version: z.int(),
-    time: z.iso.datetime(),
-    author: z.string(),
-    undo: z.boolean(),
-    changed: z.array(CHANGE).nullable(),
-    records: RECORDS,
-    erased: z
-      .array(
-        z.object({
-          kind: z.enum(['data', 'file']),
-          path: z.string(),
-          after: z.unknown().optional(),
-        } satisfies WideShapeOf<NonNullable<HistoryEntry['erased']>[number]>),
-      )
-      .optional()
-      .describe('Further changes, whose old values were erased'),
-    within: z
-      .array(
-        z.object({ kind: z.enum(['data', 'mapping']), path: z.string() } satisfies ShapeOf<
-          NonNullable<HistoryEntry['within']>[number]
-        >),
-      )
-      .optional(),
-    owners: z
-      .record(z.string(), z.string())
-      .optional()
-      .describe(
-        'For each address in `changed`, the host that has had the address from this version until now',
-      ),
-  } satisfies WideShapeOf<HistoryEntry>)
-  .meta({ id: 'HistoryEntry' });
-const HISTORY = z.object({
-  from: z.int(),
-  changes: z.array(VERSION_CHANGES),
-  next: z.int().nullable(),
-} satisfies WideShapeOf<HistoryPage>);
-const DIFF = z.object({
-  from: z.int(),
-  to: z.int(),
-  changes: z.array(CHANGE),
-  records: RECORDS,
-  truncated: z.boolean(),
-  cursor: z.string().nullable().describe('The cursor for the next page; null on the last page'),
-} satisfies WideShapeOf<Diff>);
+export const entrySchema = (records: HistoryRecords) =>
+  z
+    .object({
+      version: z.int(),
+      time: z.iso.datetime(),
+      author: z.string(),
+      undo: z.boolean(),
+      changed: z.array(CHANGE).nullable(),
+      records: records.schema,
+      erased: z
+        .array(
+          z.object({
+            kind: z.enum(['data', 'file']),
+            path: z.string(),
+            after: z.unknown().optional(),
+          } satisfies WideShapeOf<NonNullable<HistoryEntry['erased']>[number]>),
+        )
+        .optional()
+        .describe('Further changes, whose old values were erased'),
+      within: z
+        .array(
+          z.object({ kind: z.enum(['data', 'mapping']), path: z.string() } satisfies ShapeOf<
+            NonNullable<HistoryEntry['within']>[number]
+          >),
+        )
+        .optional(),
+      owners: z
+        .record(z.string(), z.string())
+        .optional()
+        .describe(
+          'For each address in `changed`, the host that has had the address from this version until now',
+        ),
+    } satisfies WideShapeOf<HistoryEntry>)
+    .meta({ id: 'HistoryEntry' });
+const historySchema = (records: HistoryRecords) =>
+  z.object({
+    from: z.int(),
+    changes: z.array(entrySchema(records)),
+    next: z.int().nullable(),
+  } satisfies WideShapeOf<HistoryPage>);
+const diffSchema = (records: HistoryRecords) =>
+  z.object({
+    from: z.int(),
+    to: z.int(),
+    changes: z.array(CHANGE),
+    records: records.schema,
+    truncated: z.boolean(),
+    cursor: z.string().nullable().describe('The cursor for the next page; null on the last page'),
+  } satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */
 export function historyRoutes(app: PortApp, treeKinds: TreeKinds, parts: HistoryParts): void {
-  historyRoute(app, ['/v1/history', 'getHistoryRoot'], treeKinds, parts);
-  historyRoute(app, [`/v1/history/${REST}`, 'getHistory'], treeKinds, parts);
+  const page = historySchema(parts.historyRecords);
+  historyRoute(app, ['/v1/history', 'getHistoryRoot', page], treeKinds, parts);
+  historyRoute(app, [`/v1/history/${REST}`, 'getHistory', page], treeKinds, parts);
   diffRoute(app, treeKinds, parts);
   undoRoute(app, parts);
 }
 
 function historyRoute(
   app: PortApp,
-  [routePath, operationId]: readonly [string, string],
+  [routePath, operationId, page]: readonly [string, string, z.ZodType],
   treeKinds: TreeKinds,
-  { freshness, scheduler, historyIndexes }: HistoryParts,
+  { freshness, scheduler, historyIndexes, historyRecords: records }: HistoryParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -131,7 +140,7 @@ function historyRoute(
     summary: 'List changes with their authors and times, newest first',
     ...needs(['read', 'rules'], { byPath: true }),
     request: { query: queryOf(HISTORY_QUERY) },
-    responses: documentResponses('A page of the history', HISTORY),
+    responses: documentResponses('A page of the history', page),
   });
   addRoute(app, route, async (c) => {
     const { http, identity, path, search } = c.var;
@@ -139,7 +148,7 @@ function historyRoute(
     const asked = { identity, tree: query.tree, path };
     const lack = findHistoryLack(asked);
     if (lack !== null && query.partial !== 'true') return respond(c, lack);
-    const scope = readScope(asked, treeKinds);
+    const scope = readScope(asked, treeKinds, records);
     if (scope.type === 'problem') return respond(c, scope.problem);
     // A sender that may not read mappings may read only some paths of the data. See `branches` in `history-page.ts`.
     const isLimitedToPaths = findReadLack(identity, 'mapping', ROOT) !== null;
@@ -156,7 +165,7 @@ function historyRoute(
     return answerDocument(c, scheduler, key, (view) =>
       readHistoryPage(
         view,
-        { scope: scope.value, before, limit, branches, name, author, namesOwners },
+        { scope: scope.value, records, before, limit, branches, name, author, namesOwners },
         historyIndexes,
       ),
     );
@@ -166,7 +175,7 @@ function historyRoute(
 function diffRoute(
   app: PortApp,
   treeKinds: TreeKinds,
-  { freshness, settings, scheduler, historyIndexes }: HistoryParts,
+  { freshness, settings, scheduler, historyIndexes, historyRecords: records }: HistoryParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -176,7 +185,7 @@ function diffRoute(
     summary: 'Compare two versions',
     ...needs(['read', 'rules'], { byPath: true }),
     request: { query: queryOf(DIFF_QUERY) },
-    responses: documentResponses('Paths that differ', DIFF),
+    responses: documentResponses('Paths that differ', diffSchema(records)),
   });
   addRoute(app, route, async (c) => {
     const { http, identity, search } = c.var;
@@ -187,7 +196,7 @@ function diffRoute(
     if (lack !== null) return respond(c, lack);
     const excess = findPathProblem(path, settings);
     if (excess !== null) return respond(c, excess);
-    const scope = readScope(asked, treeKinds);
+    const scope = readScope(asked, treeKinds, records);
     if (scope.type === 'problem') return respond(c, scope.problem);
     const from = versionOf(query.from);
     const page = readDiffCursor(query);
@@ -202,7 +211,7 @@ function diffRoute(
     const limit = pageSize(query.limit ?? MAX_LIMIT);
     const key = `diff ${from} ${to} ${query.cursor} ${limit} ${scope.value.key}`;
     return answerDocument(c, scheduler, key, (view) =>
-      readDiff(view, { scope: scope.value, from, to, after, limit }, historyIndexes),
+      readDiff(view, { scope: scope.value, records, from, to, after, limit }, historyIndexes),
     );
   });
 }
@@ -217,7 +226,7 @@ const UNDO = z.strictObject(
 );
 
 /** `/v1/undo`: restores the content that a version replaced. This creates a new version, which can be undone too. */
-function undoRoute(app: PortApp, parts: ManageParts): void {
+function undoRoute(app: PortApp, parts: HistoryParts): void {
   const route = createRoute({
     method: 'post',
     path: '/v1/undo',
@@ -230,7 +239,7 @@ function undoRoute(app: PortApp, parts: ManageParts): void {
     'x-max-body-values': FEW_VALUES,
     responses: WRITE_RESPONSES,
   });
-  const preview = previewOf(route, { path: '/v1/undo-preview', operationId: 'previewUndo' });
+  const preview = parts.previews.routeOf(route, { path: '/v1/undo-preview', operationId: 'previewUndo' });
   for (const one of [route, preview]) {
     addRoute(app, one, async (c) => {
       const body = c.req.valid('json');

@@ -1,15 +1,16 @@
 import type { Operations } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
 import type { Reach } from '../../../client/vm/delivery.ts';
-import { type Checked, detailed, type MessageWithDetails, ok } from '../../../core/http/problem.ts';
+import { detailed, type MessageWithDetails, ok } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';
-import type { RequestVariables } from '../../../core/routing/context.ts';
+import type { PreviewReach } from '../../../extensions/history/preview.ts';
 import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
 import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
 import type { Scan, Scans, Work } from '../scan/scans.ts';
 import { AccessState } from './access-state.ts';
 import { type Effects, findEffects } from './effects.ts';
 import { findEmptyTargets } from './empty-targets.ts';
+import { REACH_FIELDS } from './reach-fields.ts';
 import { ReachedClients } from './reached-clients.ts';
 import { RefusedGuests } from './refused-guests.ts';
 import { findShownChanges } from './shown-changes.ts';
@@ -23,7 +24,7 @@ import { findShownChanges } from './shown-changes.ts';
 // lose. `reach.model.test.ts` compares the results with real reads.
 
 /** What a previewed write would mean for guests. All fields but `warnings` become fields of the preview's response. */
-export interface ReachReport extends Effects {
+interface ReachReport extends Effects {
   /** The counts: how many hosts, addresses and ranges the write affects, and how many guests it would refuse. */
   readonly reach: Reach;
   /** The new targets of mappings that would have no data. */
@@ -31,16 +32,14 @@ export interface ReachReport extends Effects {
   readonly warnings: readonly (string | MessageWithDetails)[];
 }
 
-/** Computes the reach of a previewed write. The result is null unless the request has `reach=true`. */
-export async function findReachIfAsked(
-  { http, search }: Pick<RequestVariables, 'http' | 'search'>,
-  write: { readonly preview: Preview; readonly operations: Operations },
-  { scans, deliveryTracker }: { readonly scans: Scans; readonly deliveryTracker: DeliveryTracker },
-): Promise<Checked<ReachReport | null>> {
-  if (search?.get('reach') !== 'true') return ok(null);
-  return await scans.run(http, function* (scan) {
-    return ok(yield* findReach(scan, write.preview, write.operations, deliveryTracker.clusterRequests()));
-  });
+export function createPreviewReach(scans: Scans, deliveryTracker: DeliveryTracker): PreviewReach {
+  return {
+    fields: REACH_FIELDS,
+    find: (http, { preview, operations }) =>
+      scans.run(http, function* (scan) {
+        return ok(yield* findReach(scan, preview, operations, deliveryTracker.clusterRequests()));
+      }),
+  };
 }
 
 function* findReach(

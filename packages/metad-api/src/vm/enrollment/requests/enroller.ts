@@ -64,7 +64,7 @@ export class Enroller {
     this.#rate = new RateLimiter(parts.clock, ENROLLMENT_RATE);
   }
 
-  /** Returns null at once for a guest that has its host. Sets `response.notEnrolled`. This is in the path of every read. */
+  /** Returns null at once for a guest that has its host. Sets `response.refusalReason`. This is in the path of every read. */
   admit(response: PendingResponse, caller: Caller): FreshnessResult {
     const { client, via } = caller;
     // A node that has lost rows may take a host for an unknown VM.
@@ -129,7 +129,7 @@ export class Enroller {
       response,
       this.#parts.feed.read((view) => explainNotEnrolled(view, nic, vm)),
     );
-    return response.notEnrolled !== null;
+    return response.refusalReason !== null;
   }
 
   #describe({ request }: PendingResponse, nic: string, { vm = '', uuid = '' }: Caller) {
@@ -138,7 +138,7 @@ export class Enroller {
 }
 
 function noteReason(response: PendingResponse, reason: EnrollmentRefusal | null): void {
-  response.noteNotEnrolled(
+  response.noteRefusal(
     reason && { reason, fields: [REASON_HEADER, encodeURIComponent(describeRefusal(reason))] },
   );
 }

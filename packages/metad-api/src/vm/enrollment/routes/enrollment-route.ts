@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store/internal';
 import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal/vm';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
+import { readClient } from '../../../core/manage/commands/named-network.ts';
 import { propose, requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -10,7 +11,6 @@ import { needs } from '../../../core/routing/schemas.ts';
 import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { refusalOf } from '../../gateways/status/refused-vms.ts';
 import { type VmLookup, vmsWithNic } from '../../gateways/status/vm-index.ts';
-import { readClient } from '../../hosts/routes/host-commands.ts';
 import { enrollCommand } from '../../records/enrollment.ts';
 
 const ROUTE = createRoute({

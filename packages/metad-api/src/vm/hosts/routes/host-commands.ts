@@ -6,14 +6,8 @@ import { z } from 'zod';
 import type { Grant } from '../../../client/managed-records.ts';
 import { type HostMemberChanges, mapMembers } from '../../../client/vm/host-members.ts';
 import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../../client/vm/managed-hosts.ts';
+import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import {
-  canonicalClient,
-  clientInAnySpelling,
-  EXPECTED_NETWORK,
-  NETWORK_NAME,
-} from '../../../core/http/client-name.ts';
-import {
-  advised,
   badRequest,
   type Checked,
   detailed,
@@ -23,7 +17,7 @@ import {
   tooLarge,
 } from '../../../core/http/problem.ts';
 import { dataTree } from '../../../core/manage/commands/data-tree.ts';
-import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../../../core/manage/commands/grant.ts';
+import { readClient } from '../../../core/manage/commands/named-network.ts';
 import { type LeafLimits, writeTree } from '../../../core/manage/commands/tree-commands.ts';
 import type { WriteSize } from '../../../core/manage/commands/write-size.ts';
 import type { NoExtras, Untyped, WideShapeOf } from '../../../core/routing/client-types.ts';
@@ -35,6 +29,7 @@ import { readMetaData } from '../../boot-files/files/meta-data.ts';
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
 import { PROFILE } from '../../networks/networks.ts';
 import { PROOF, UUID } from '../../records/gateway-protocol.ts';
+import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../../records/grant-body.ts';
 import { describedMembers, MEMBER_SCHEMAS } from '../../records/member-schemas.ts';
 
 // Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too.
@@ -152,18 +147,6 @@ const PUT_BODY = HOST_BODY.extend({
   macsDiffer: NO_DIFFERENCES,
 } satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);
 const PATCH_BODY = PUT_BODY.partial({ addresses: true });
-
-/** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`. */
-export function readClient(text: string): Checked<string> {
-  const client = clientInAnySpelling(text);
-  if (client !== null) return ok(client);
-  const cause = `${JSON.stringify(text.slice(0, 200))} is not an address`;
-  return refuse(
-    text.includes('/')
-      ? advised(badRequest(cause), 'ranges are at /v1/ranges', 'useRange')
-      : badRequest(`${cause}; expected one such as 10.0.0.5 or 10.0.0.5@red`),
-  );
-}
 
 /**
  * Converts the body of a host to commands. With `creates` (PUT), a missing host is registered, so its name must be

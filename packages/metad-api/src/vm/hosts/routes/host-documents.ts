@@ -16,10 +16,7 @@ import { CONDITION_CODES, DRIVE_STATES, type HostCondition } from '../../../clie
 import type { HostMembers } from '../../../client/vm/host-members.ts';
 import type { Enrolled, HostIdentity, ManagedHost, UnnamedClient } from '../../../client/vm/managed-hosts.ts';
 import { type Checked, ok, refuse, tooLarge } from '../../../core/http/problem.ts';
-import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../../../core/manage/commands/grant.ts';
-import { noSuchHost } from '../../../core/manage/write/conflicts.ts';
 import { type Document, documentOf, record } from '../../../core/render/document.ts';
-import { grantDocument, nextDocument } from '../../../core/render/grant-document.ts';
 import type { NoExtras, WideShapeOf } from '../../../core/routing/client-types.ts';
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
@@ -28,7 +25,10 @@ import { profileFilesOf } from '../../boot-files/boot-files.ts';
 import { conditionOf } from '../../gateways/status/conditions.ts';
 import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
-import { describedMembers } from '../../records/member-schemas.ts';
+import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../../records/grant-body.ts';
+import { grantDocument, nextDocument } from '../../records/grant-document.ts';
+import { noSuchHost } from '../../records/host-conflicts.ts';
+import { describedMembers, FILE_NAMES } from '../../records/member-schemas.ts';
 
 // Builds the documents of hosts, and of addresses without a host, for responses. A host's document shows the grant of
 // its first address, and under `differs` the grants that are not equal to it. A host without addresses shows its parked
@@ -119,7 +119,7 @@ export const HOST = z
       .describe(
         'The boot files that the host inherits, each with the profiles that provide it. Omitted in lists of hosts',
       ),
-    files: z.array(z.string()).describe("The names of the host's own boot files"),
+    files: FILE_NAMES.describe("The names of the host's own boot files"),
     warnings: z
       .array(z.string())
       .optional()

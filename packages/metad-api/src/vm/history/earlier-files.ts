@@ -3,7 +3,7 @@ import { type HistoryEntry, type Version, version as versionOf } from '@metad/kv
 import type { StateView } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../core/http/problem.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
-import { charactersIn } from './changes.ts';
+import { charactersIn } from '../../extensions/history/changes.ts';
 
 /**
  * Searches the history for the content of a boot file that has this hash. Returns undefined if it is not kept, or was

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { hostNode } from '../../../support/host-calls.ts';
+import { hostNode } from '../../support/host-calls.ts';
 
 const IDENTITY = { audiences: ['vault'], claims: { role: 'web' } };
 const ALL_BUT_ADMIN = { read: true, write: true, rules: true, addresses: true };

@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ContentCommand } from '@metad/kv-store';
-import { networkNameOf, ROOT, type StateView } from '@metad/kv-store/internal';
+import type { ContentCommand, HistoryChange, Version } from '@metad/kv-store';
+import { isRegistryCommand, networkNameOf, ROOT, type StateView } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   fileOwnerOf,
   type HostRecord,
+  isRecordKind,
   type PutHost,
   profileNameOf,
   profilePathOf,
   type RecordKind,
-  type RegistryCommand,
 } from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
-import { HOST_MEMBERS } from '../../../client/vm/host-members.ts';
-import type { Need } from '../../credentials/permission.ts';
+import { HOST_MEMBERS } from '../../client/vm/host-members.ts';
+import type { Need } from '../../core/credentials/permission.ts';
 
 // The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same
 // change needs outside of /v1/hosts. Changing a host that may request identity tokens needs `admin` as well, which the
@@ -29,7 +29,8 @@ const addressNeed = (address: string): Need => ({
 });
 
 /** Returns the permissions that a command needs. The sender must have all of them. */
-export function needsOfCommand(view: StateView, command: RegistryCommand): Need[] {
+export function needsOfCommand(view: StateView, command: ContentCommand): Need[] {
+  if (!isRegistryCommand(command)) return [ADMIN];
   switch (command.type) {
     case 'putHost':
       return needsOfHost(view, command);
@@ -106,18 +107,17 @@ export function withoutPresentModes(
   });
 }
 
-/**
- * Returns the permissions that an undo needs to restore the text `before` of a record. The sender must have all of
- * them.
- */
-export function needsOfUndo(
+export function* needsOfUndo(
   view: StateView,
-  {
-    kind,
-    name,
-    before,
-  }: { readonly kind: RecordKind; readonly name: string; readonly before: string | null },
-): Need[] {
+  version: Version,
+  changes: readonly HistoryChange[] | null,
+): Generator<Need> {
+  for (const { kind, path, before } of changes ?? view.effects().keptRecords(version))
+    if (isRecordKind(kind)) yield* needsOfRecord(view, kind, path, before);
+}
+
+/** Returns the permissions that an undo needs to restore the text `before` of a record. */
+function needsOfRecord(view: StateView, kind: RecordKind, name: string, before: string | null): Need[] {
   if (kind === 'file')
     return [profileNameOf(fileOwnerOf(name)) === null ? bootNeed(fileOwnerOf(name)) : ADMIN];
   // Undoing the creation of a profile also removes the files that it got later.

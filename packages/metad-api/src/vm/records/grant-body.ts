@@ -1,15 +1,15 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import { z } from 'zod';
-import type { Grant } from '../../../client/managed-records.ts';
-import { type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
-import type { WideShapeOf } from '../../routing/client-types.ts';
-import { isJsonObject, type JsonValue } from '../../routing/json-body.ts';
-import type { Steps } from '../../steps.ts';
-import { SELF } from '../../view/mapping.ts';
-import { MAPPING, mappingLeaves } from './mapping-tree.ts';
-import { RULE, readRules } from './rule-commands.ts';
-import type { LeafLimits } from './tree-commands.ts';
-import type { WriteSize } from './write-size.ts';
+import type { Grant } from '../../client/managed-records.ts';
+import { type Checked, invalidJson, ok, refuse } from '../../core/http/problem.ts';
+import { MAPPING, mappingLeaves } from '../../core/manage/commands/mapping-tree.ts';
+import { RULE, readRules } from '../../core/manage/commands/rule-commands.ts';
+import type { LeafLimits } from '../../core/manage/commands/tree-commands.ts';
+import type { WriteSize } from '../../core/manage/commands/write-size.ts';
+import type { WideShapeOf } from '../../core/routing/client-types.ts';
+import { isJsonObject, type JsonValue } from '../../core/routing/json-body.ts';
+import type { Steps } from '../../core/steps.ts';
+import { SELF } from '../../core/view/mapping.ts';
 
 /** Describes a grant, the mapping and the rules of a host or a range, in the OpenAPI document. */
 export const GRANT = {

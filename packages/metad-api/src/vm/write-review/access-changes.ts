@@ -1,25 +1,19 @@
-import type { Operations, Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { AccessChange } from '@metad/kv-store/internal/vm';
-import { inTurns } from '../../scheduler.ts';
-import { finishWithin, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
-import type { ManageParts } from '../base/common.ts';
+import type { ManageParts } from '../../core/manage/base/common.ts';
+import type { AppliedWrite } from '../../core/manage/base/write-plan.ts';
+import { inTurns } from '../../core/scheduler.ts';
+import { finishWithin, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../core/steps.ts';
 
 /** The cost of reading one change of access, in the unit of `StepMeter`. */
 const CHANGE_COST = 16;
-
-interface Written {
-  readonly version: Version;
-  readonly author: string;
-  readonly operations: Operations;
-}
 
 /**
  * Reads the changes of a write that may affect who reads what. A write that changed nothing returns the version of an
  * earlier write, so the result is empty if the version has another author.
  */
 export async function readAccessChanges(
-  write: Written,
+  write: AppliedWrite,
   { feed, replica }: ManageParts,
 ): Promise<readonly AccessChange[]> {
   const atOnce = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
@@ -33,7 +27,7 @@ export async function readAccessChanges(
   }
 }
 
-function* collect(view: StateView, { version, author, operations }: Written): Steps<AccessChange[]> {
+function* collect(view: StateView, { version, author, operations }: AppliedWrite): Steps<AccessChange[]> {
   const meter = new StepMeter();
   const changes: AccessChange[] = [];
   if (view.versions().author(version) !== author) return changes;
