@@ -1,6 +1,7 @@
 /**
- * Everything that metadctl may import from the server. Otherwise it reaches a node only through its HTTP APIs. Any release
- * may change or remove these exports.
+ * Everything that metadctl may import from the server. It reads settings, values, certificates and backups as a node
+ * would, gives the same advice, and restores or verifies a data directory without a running node. Otherwise it reaches a
+ * node only through its HTTP APIs. Any release may change or remove these exports.
  *
  * @internal
  * @module
@@ -9,8 +10,7 @@
 export { type BackupInput, inputName, withBackupFile } from './backup-streams/backup-input.ts';
 export { isStream, openOutput, writerOf } from './backup-streams/descriptors.ts';
 export { removeAbandonedCopies, withTemporaryCopy } from './backup-streams/temporary-copy.ts';
-export { type Decrypt } from './backup-streams/unpack.ts';
-// The `cluster` commands read certificates as a node would.
+export type { Decrypt } from './backup-streams/unpack.ts';
 export { isSignedBy, readCertificates } from './certificates/chain.ts';
 export {
   CLIENT_NAME_FORM,
@@ -19,14 +19,10 @@ export {
   namesHost,
   nodeUri,
 } from './certificates/names.ts';
-// metadctl and a node give the same advice about an expired certificate.
 export { expiredNodeAdvice } from './certificates/refusal-causes.ts';
-// `setup` reads a node's settings as the node would.
 export { parseConfigFile } from './config/file.ts';
-// Flags that mean the same in metadctl as in metad.
 export { readTokenFile } from './config/secrets.ts';
 export { SETTINGS } from './config/settings.ts';
-// `restore` and `verify` work on a data directory, without a running node.
 export { ONE_RESTORE_ADVICE, restoreFrom } from './daemon/restore.ts';
 export {
   QUARANTINE_FILE,
