@@ -32,6 +32,7 @@ export { RowHasher } from './compare/row-hasher.ts';
 export { hasWriteOf } from './compare/same-write.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';
 export { DAMAGED_STATE } from './damaged-state.ts';
+export { closing } from './files/closing.ts';
 export type { FileSpace } from './files/database-size.ts';
 export * from './files/durable-file.ts';
 export { isFull, namingFile, unlessFull } from './files/store-error.ts';

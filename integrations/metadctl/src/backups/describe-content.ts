@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type SnapshotManifest, StateDatabase } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
+import { closing, type StateView } from '@metad/kv-store/internal';
 import type { LogId, Membership } from '@metad/raft-core';
 
 // Describes the content of a backup or a data directory, for the output of `backup` and `verify`. Three hashes appear
@@ -36,17 +36,13 @@ type Content = ReturnType<typeof readContent>;
 
 /** Counts and hashes the content of a state that no process writes to. */
 export function readContent(stateFile: string) {
-  const state = StateDatabase.open(stateFile);
-  try {
-    return state.read((view) => ({
-      leaves: view.count('data'),
-      mappings: view.count('mapping'),
-      rules: countOf(view.eachRules()),
-      content: digestOf(view),
-    }));
-  } finally {
-    state.close();
-  }
+  using state = closing(StateDatabase.open(stateFile));
+  return state.read((view) => ({
+    leaves: view.count('data'),
+    mappings: view.count('mapping'),
+    rules: countOf(view.eachRules()),
+    content: digestOf(view),
+  }));
 }
 
 export function contentRows({ leaves, mappings, rules, content }: Content): [string, string][] {

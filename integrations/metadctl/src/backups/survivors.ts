@@ -2,7 +2,7 @@ import { copyFileSync, createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { isStream, reasonOf, withBackupFile } from '@metad/cluster-api/internal';
 import { StateDatabase, StoreError } from '@metad/kv-store';
-import { namingFile, readSurvivor, verifyBackup } from '@metad/kv-store/internal';
+import { closing, namingFile, readSurvivor, verifyBackup } from '@metad/kv-store/internal';
 import { unconfirmedRestoreIn } from '@metad/metad-api/internal';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { isDirectory } from '../backup-targets/backup-target.ts';
@@ -152,12 +152,8 @@ const NOTHING_LOST =
   'No write was lost. Unless the cluster has accepted writes since these copies were taken, add --trust-backup to the restore, which then needs no confirmation.';
 
 function awaitsConfirmation({ file }: Copy): boolean {
-  const state = StateDatabase.open(file);
-  try {
-    return state.read(unconfirmedRestoreIn) !== undefined;
-  } finally {
-    state.close();
-  }
+  using state = closing(StateDatabase.open(file));
+  return state.read(unconfirmedRestoreIn) !== undefined;
 }
 
 async function saveChoice(

@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { inputName, withBackupFile } from '@metad/cluster-api/internal';
 import { type SnapshotManifest, StateDatabase } from '@metad/kv-store';
-import { verifyBackup } from '@metad/kv-store/internal';
+import { closing, verifyBackup } from '@metad/kv-store/internal';
 import { ago, printable, shortTime } from '../../../operator-shared/src/text.ts';
 import { timeInName } from '../backups/catalogue.ts';
 import { describeContent } from '../backups/describe-content.ts';
@@ -76,13 +76,7 @@ function describeAge(path: string, file: string): string {
     `${ago(new Date(ms).toISOString())}, at ${shortTime(new Date(ms).toISOString())}`;
   const taken = timeInName(basename(path));
   if (!Number.isNaN(taken)) return `The backup was taken ${at(taken)}`;
-  const state = StateDatabase.open(file);
-  try {
-    const time = state.read((view) => view.history({ before: null, limit: 1 }))[0]?.time;
-    return time
-      ? `The last write in the backup was made ${at(time)}`
-      : 'The backup does not say how old it is';
-  } finally {
-    state.close();
-  }
+  using state = closing(StateDatabase.open(file));
+  const time = state.read((view) => view.history({ before: null, limit: 1 }))[0]?.time;
+  return time ? `The last write in the backup was made ${at(time)}` : 'The backup does not say how old it is';
 }

@@ -1,5 +1,5 @@
 import { type StateSource, type Version, version } from '@metad/kv-store';
-import { joinPath, ROOT, type StateView } from '@metad/kv-store/internal';
+import { closing, joinPath, ROOT, type StateView } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { CacheNotes, EnvelopeNotes } from '../read/cache-notes.ts';
@@ -168,22 +168,17 @@ export class PatchReader {
   async #buildLater(jobs: readonly QueuedJob[], state: StateSource): Promise<void> {
     const { feed, feedCatchUp } = this.#parts;
     const meter = new StepMeter();
-    const cursor = state.openCursor();
-    try {
-      const pinned = cursor.view.version();
-      feed.noteVersion(pinned);
-      for (const [i, job] of jobs.entries()) {
-        // The other jobs depend on this wait, so it must not end when the first client disconnects.
-        if (i === 0)
-          await feedCatchUp.reaches(pinned, { claimant: job.requester.claimant, onGone: neverGone });
-        else if (meter.shouldYieldAfter(2 * QUERY_COST)) await nextTurn();
-        const isKnown = pinned <= feed.publishedVersion;
-        job.outcome.resolve(
-          isKnown ? cursor.read((view) => this.#build(job, this.#pagesOf(view))) : 'unknown_changes',
-        );
-      }
-    } finally {
-      cursor.close();
+    using cursor = closing(state.openCursor());
+    const pinned = cursor.view.version();
+    feed.noteVersion(pinned);
+    for (const [i, job] of jobs.entries()) {
+      // The other jobs depend on this wait, so it must not end when the first client disconnects.
+      if (i === 0) await feedCatchUp.reaches(pinned, { claimant: job.requester.claimant, onGone: neverGone });
+      else if (meter.shouldYieldAfter(2 * QUERY_COST)) await nextTurn();
+      const isKnown = pinned <= feed.publishedVersion;
+      job.outcome.resolve(
+        isKnown ? cursor.read((view) => this.#build(job, this.#pagesOf(view))) : 'unknown_changes',
+      );
     }
   }
 

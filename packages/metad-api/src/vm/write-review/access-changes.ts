@@ -1,4 +1,4 @@
-import type { StateView } from '@metad/kv-store/internal';
+import { closing, type StateView } from '@metad/kv-store/internal';
 import type { AccessChange } from '@metad/kv-store/internal/vm';
 import type { ManageParts } from '../../core/manage/base/common.ts';
 import type { AppliedWrite } from '../../core/manage/base/write-plan.ts';
@@ -19,12 +19,8 @@ export async function readAccessChanges(
   const atOnce = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
   // Null means that there are too many changes for one turn of the event loop. Read them again, in steps.
   if (atOnce !== null) return atOnce;
-  const cursor = replica.state.openCursor();
-  try {
-    return await inTurns(collect(cursor.view, write));
-  } finally {
-    cursor.close();
-  }
+  using cursor = closing(replica.state.openCursor());
+  return await inTurns(collect(cursor.view, write));
 }
 
 function* collect(view: StateView, { version, author, operations }: AppliedWrite): Steps<AccessChange[]> {
