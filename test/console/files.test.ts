@@ -30,6 +30,13 @@ test('the page and its files need no token, have a strict policy, and are under 
   expect(bytes).toBeLessThan(200_000);
 });
 
+// The console includes modules of the server. The bundler rewrites new syntax, but adds no missing functions.
+test('the script needs nothing that the oldest supported browsers do not have', async () => {
+  const { text } = await ask('/console/console.js');
+  expect(text).toContain('createElement');
+  expect(text.match(/getOrInsert|Symbol\.(async)?dispose/gi)).toBeNull();
+});
+
 test.for([
   '/console/../v1/data',
   '/console/%2e%2e/metad.js',

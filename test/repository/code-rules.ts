@@ -11,7 +11,8 @@ const IMPURE = [
   /\b(?:process|globalThis)\b|\b(?:Buffer|console)\./g,
 ];
 
-/** Node.js 20 and the oldest browsers that the console supports have neither. */
+const CLIENT = 'packages/metad-api/src/client/';
+/** Node.js 20 has neither. */
 const TOO_RECENT = [/\.getOrInsert/g, /\busing \w+ =/g];
 
 const UNFINISHED = [
@@ -66,17 +67,17 @@ export const SOURCE_RULES: readonly Rule[] = [
     ),
   },
   {
-    name: 'code for browsers and guests needs no recent JavaScript',
-    breaches: (files) => hits(sourcesIn(files).filter(runsElsewhere), TOO_RECENT),
-    refuses: [
-      ...eachAt(
-        'packages/metad-api/src/client/watch.ts',
-        'const list = lists.getOrInsertComputed(key, create);',
-        'await using stream = open();',
+    name: 'the client uses no JavaScript that is newer than its oldest Node.js',
+    breaches: (files) =>
+      hits(
+        files.filter(({ path }) => path.startsWith(CLIENT)),
+        TOO_RECENT,
       ),
-      { 'integrations/operator-shared/src/health.ts': 'lists.getOrInsert(key, []);' },
-      { [SOURCE]: '// This module must also run in a browser.\nusing cursor = open();' },
-    ],
+    refuses: eachAt(
+      `${CLIENT}watch.ts`,
+      'const list = lists.getOrInsertComputed(key, create);',
+      'await using stream = open();',
+    ),
   },
   {
     name: `no source has over ${MAX_FILE_LINES} lines`,
@@ -201,13 +202,6 @@ export const TEST_RULES: readonly Rule[] = [
     ),
   },
 ];
-
-function runsElsewhere({ path, text }: File): boolean {
-  return (
-    /metad-api\/src\/client\/|^integrations\/(console|operator-shared)\//.test(path) ||
-    text.includes('run in a browser')
-  );
-}
 
 function hasUntiedSchemas(text: string): boolean {
   const hasJson = /\b(?:documentResponses|contentOf|jsonBody)\(|'application\/json':/.test(text);
