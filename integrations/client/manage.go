@@ -32,8 +32,8 @@ var (
 	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
 	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
 	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty|hidden)=`)
-	// Matches the releases before 0.10.0, the first of which report none.
-	unsupportedRelease = regexp.MustCompile(`^(0\.\d\.|$)`)
+	// Matches the releases before 0.11.0, the first of which report none.
+	unsupportedRelease = regexp.MustCompile(`^(0\.(\d|10)\.|$)`)
 )
 
 // hasQuery reports whether a path seems to have a query. Its "?" would be sent as a part of a name, so a read would find nothing,

@@ -34,7 +34,7 @@ type scriptedNodes struct {
 func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/cluster/status" {
-			fmt.Fprintf(w, `{"Ok": {"cluster": %q, "release": "0.10.0"}}`, cluster)
+			fmt.Fprintf(w, `{"Ok": {"cluster": %q, "release": "0.11.0"}}`, cluster)
 			return
 		}
 		if r.URL.Path == "/current" {
@@ -208,7 +208,7 @@ func TestARefusalOfABatchCanLeaveOutItsPosition(t *testing.T) {
 }
 
 func TestANodeThatIsTooOldGetsNoWrite(t *testing.T) {
-	for _, release := range []string{"", "0.9.0"} {
+	for _, release := range []string{"", "0.9.0", "0.10.0"} {
 		node := fakenode.Start(t, answering(200, fmt.Sprintf(`{"Ok": {"cluster": "one", "release": %q}}`, release)))
 		m, err := NewManage(ManageOptions{Nodes: []string{node.URL}})
 		if err != nil {

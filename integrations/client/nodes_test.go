@@ -109,7 +109,7 @@ func TestLeavesAnAddressThatHangs(t *testing.T) {
 		}
 		w.Header().Set("X-Metad-Version", "1")
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"Ok": {"cluster": "c", "release": "0.10.0"}}`)
+		fmt.Fprint(w, `{"Ok": {"cluster": "c", "release": "0.11.0"}}`)
 	})
 	port, _ := serveAt(t, (*httptest.Server).Start, hung, good)
 	name := &fakeName{}

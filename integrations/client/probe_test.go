@@ -63,7 +63,7 @@ func (n *timedNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if r.Method == http.MethodGet {
 		Sleep(r.Context(), n.otherTime)
-		fmt.Fprintf(w, `{"Ok": {"cluster": %q, "release": "0.10.0"}}`, n.cluster)
+		fmt.Fprintf(w, `{"Ok": {"cluster": %q, "release": "0.11.0"}}`, n.cluster)
 		return
 	}
 	n.writes.Add(1)

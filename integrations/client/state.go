@@ -39,7 +39,7 @@ const (
 // state.
 var errHandover = errors.New("this machine's address was reassigned while the request was open")
 
-var errTooOld = errors.New("the node runs a release before 0.10.0, which this program does not support; upgrade the cluster to 0.10.0 or later first")
+var errTooOld = errors.New("the node runs a release before 0.11.0, which this program does not support; upgrade the cluster to 0.11.0 or later first")
 
 // Every node would tell this guest to wait for its registration, so the client tries no other node.
 var errUnregistered = errors.New("this machine is not registered yet")

@@ -1,11 +1,11 @@
+import { renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, test } from 'vitest';
-import { useCluster } from '../harness/cluster.ts';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
+import { extract } from '../compatibility/release.ts';
+import { TOKEN, TOKEN_FLAGS } from '../compatibility/sample-state.ts';
+import { type Cluster, useCluster } from '../harness/cluster.ts';
 import { send } from '../harness/http.ts';
 import { decoded, keySetOf, tokenFrom, verified } from '../harness/identity-verifier.ts';
-import { metadctl } from '../harness/metadctl.ts';
-import { buildPreviousRelease, whyNoPreviousRelease } from '../harness/previous-release.ts';
-import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../runner/skips.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -17,36 +17,41 @@ const preload = compilePreload('jumping-clock');
 
 const DAY_S = 86_400;
 const [WEB, DB] = ['10.0.0.5', '10.0.0.6'];
-const [VOTERS, ALONE, RESTORED] = [[1, 2, 3], 4, 5];
-const cluster = useCluster();
-let clocks: WallClocks;
+const [VOTERS, ALONE, RESTORED] = [[1, 2, 3], 1, 2];
+const NEEDS_PRELOAD = skipFor('missing' in preload ? preload.missing : null);
 
-async function setUpIdentity(id: number): Promise<void> {
-  const { identity, hosts } = cluster.client([id], { timeoutMs: 60_000 });
+const clientOf = (cluster: Cluster, id: number) => cluster.client([id], { timeoutMs: 60_000, token: TOKEN });
+
+async function setUpIdentity(cluster: Cluster, id: number): Promise<void> {
+  const { identity } = clientOf(cluster, id);
   await waitUntil(
     () => identity.put({ issuer: 'https://id.example.com', algorithms: ['ES256'] }),
     'the setup',
   );
-  await hosts.put('web', { addresses: [WEB], identity: { audiences: ['vault'] } });
+  await addWeb(cluster, id);
 }
 
-async function daysAhead(id: number): Promise<number> {
+async function addWeb(cluster: Cluster, id: number): Promise<void> {
+  await clientOf(cluster, id).hosts.put('web', { addresses: [WEB], identity: { audiences: ['vault'] } });
+}
+
+async function daysAhead(cluster: Cluster, id: number): Promise<number> {
   const { iat } = decoded((await tokenFrom(cluster, id, WEB)).split('.')[1]);
   return Math.round((Number(iat) - Date.now() / 1000) / DAY_S);
 }
 
 /** Asks with pauses, because a correction counts only after ten seconds. */
-async function expectTokenOfToday(id: number): Promise<void> {
+async function expectTokenOfToday(cluster: Cluster, id: number): Promise<void> {
   const message = `the days by which the tokens of node ${id} are wrong`;
   await expect
-    .poll(async () => Math.abs(await daysAhead(id)), { interval: 500, timeout: 60_000, message })
+    .poll(async () => Math.abs(await daysAhead(cluster, id)), { interval: 500, timeout: 60_000, message })
     .toBe(0);
 }
 
 /** Waits until the node's tokens are valid now, and checks the dates of the keys and of a write. */
-async function expectRightTime(id: number): Promise<void> {
-  const client = cluster.client([id], { timeoutMs: 60_000 });
-  await expectTokenOfToday(id);
+async function expectRightTime(cluster: Cluster, id: number): Promise<void> {
+  const client = clientOf(cluster, id);
+  await expectTokenOfToday(cluster, id);
   await waitUntil(
     async () => (await client.identity.get()).keys.every((key) => Date.parse(key.published) < Date.now()),
     'the dates of the keys',
@@ -58,10 +63,13 @@ async function expectRightTime(id: number): Promise<void> {
   expect(Math.abs(error)).toBeLessThan(1);
 }
 
-describe('a corrected clock', skipFor('missing' in preload ? preload.missing : null), () => {
+describe('a corrected clock', NEEDS_PRELOAD, () => {
+  const cluster = useCluster();
+  let clocks: WallClocks;
+
   beforeAll(async () => {
     if ('missing' in preload) return;
-    clocks = new WallClocks(cluster, [...VOTERS, ALONE], preload.library);
+    clocks = new WallClocks(cluster, VOTERS, preload.library);
     for (const id of [1, 2]) clocks.set(id, DAY_S);
     await cluster.form(3);
   });
@@ -71,11 +79,11 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
       await cluster.write(1, 'probe', String(performance.now()));
       return (await datingError(cluster, 1, async () => undefined)) > DAY_S / 2;
     }, 'the wrong time');
-    await setUpIdentity(1);
-    expect(await daysAhead(1)).toBe(1);
+    await setUpIdentity(cluster, 1);
+    expect(await daysAhead(cluster, 1)).toBe(1);
     for (const id of [1, 2]) clocks.set(id, 0);
-    await Promise.all(VOTERS.map(expectTokenOfToday));
-    for (const id of VOTERS) await expectRightTime(id);
+    await Promise.all(VOTERS.map((id) => expectTokenOfToday(cluster, id)));
+    for (const id of VOTERS) await expectRightTime(cluster, id);
     await waitUntil(() => cluster.process(1).log.includes("the cluster's time went back"), 'the warning');
   });
 
@@ -95,29 +103,32 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
       expect((await cluster.metadata(3, '/self/node/zone', DB, await tokenOf(1))).status).toBe(200);
       expect((await cluster.metadata(1, '/self/node/zone', DB, await tokenOf(3))).status).toBe(200);
     }
-    for (const id of VOTERS) await cluster.kill9(id);
   });
+});
 
-  test('a state that feature level 3 left in the future recovers, after a restart and after a restore', {
-    ...skipFor(whyNoPreviousRelease()),
-    timeout: 900_000,
-  }, async () => {
-    clocks.set(ALONE, DAY_S);
-    await cluster.add(ALONE);
-    cluster.install(ALONE, buildPreviousRelease().metad);
-    await cluster.start(ALONE, '--max_feature_level', '3');
-    await setUpIdentity(ALONE);
-    expect(await daysAhead(ALONE)).toBe(1);
-    const backup = join(cluster.scratch('backup'), 'backup');
-    expect(await metadctl('backup', backup, ...cluster.endpoints(ALONE))).toMatchObject({ code: 0 });
-    await cluster.stop(ALONE);
-    clocks.set(ALONE, 0);
-    cluster.install(ALONE, METAD);
+describe('a state that feature level 3 left in the future', NEEDS_PRELOAD, () => {
+  const cluster = useCluster();
+
+  // Release 0.3.0 has recorded the state. The nodes and this test run a day before that.
+  test('recovers after a restart and after a restore', async () => {
+    if ('missing' in preload) return;
+    const files = extract('0.3.0', 'data', cluster.scratch('files'));
+    const backup = join(files, 'backup');
+    const realNow = Date.now;
+    const offsetS = Math.round((statSync(backup).mtimeMs - realNow()) / 1000) - DAY_S;
+    const clocks = new WallClocks(cluster, [ALONE, RESTORED], preload.library);
+    for (const id of [ALONE, RESTORED]) clocks.set(id, offsetS);
+    using _ = vi.spyOn(Date, 'now').mockImplementation(() => realNow() + offsetS * 1000);
+    cluster.useToken(TOKEN);
+
+    renameSync(join(files, 'data'), (await cluster.add(ALONE, ...TOKEN_FLAGS)).dataDir);
     await cluster.start(ALONE);
-    await expectRightTime(ALONE);
+    await addWeb(cluster, ALONE);
+    await expectRightTime(cluster, ALONE);
 
-    await cluster.add(RESTORED);
+    await cluster.add(RESTORED, ...TOKEN_FLAGS);
     await cluster.start(RESTORED, '--trust_backup', '--restore', backup);
-    await expectRightTime(RESTORED);
+    await addWeb(cluster, RESTORED);
+    await expectRightTime(cluster, RESTORED);
   });
 });

@@ -291,7 +291,7 @@ describe('a damaged log after a power cut', { ...skipFor(whyNoPowerLoss()), time
       await outage.add(1, 'ext4');
       for (const metad of [released, METAD, released, METAD]) {
         cluster.install(1, metad);
-        await cluster.start(1, '--max_feature_level', '9');
+        await cluster.start(1);
         expect(await outage.lostWrites(1)).toEqual([]);
         await outage.write(1);
         await outage.power.cut([1], random);

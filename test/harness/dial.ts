@@ -16,7 +16,7 @@ export function dialAsStranger(options: {
     run: 'run-9',
     cluster: null,
     membership: ZERO_LOG_ID,
-    levels: { known: 1, allowed: 1 },
+    levels: { known: 10, allowed: 10 },
   };
   const purpose = {
     type: 'link',

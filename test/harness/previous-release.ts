@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** The release from which a cluster can upgrade one node at a time. It is the only release that the tests build. */
-export const PREVIOUS_RELEASE = { version: '0.10.0', commit: '0d906b86' } as const;
+export const PREVIOUS_RELEASE = { version: '0.11.0', commit: 'ca90c9dc' } as const;
 
 export interface BuiltRelease {
   /** The source tree of the release, with its dependencies installed. */

@@ -17,11 +17,11 @@ import (
 	"time"
 )
 
-const upgradeAdvice = "upgrade the cluster to 0.10.0 or later before you upgrade its gateways"
+const upgradeAdvice = "upgrade the cluster to 0.11.0 or later before you upgrade its gateways"
 
 var (
-	errNoGateways = errors.New("does not accept this gateway's protocol; check that this is its manage port, and if it runs a release before 0.10.0, " + upgradeAdvice)
-	errTooOld     = errors.New("it runs a release before 0.10.0; " + upgradeAdvice)
+	errNoGateways = errors.New("does not accept this gateway's protocol; check that this is its manage port, and if it runs a release before 0.11.0, " + upgradeAdvice)
+	errTooOld     = errors.New("it runs a release before 0.11.0; " + upgradeAdvice)
 	errEvicted    = errors.New("the request was canceled to fail over to a healthier node")
 	errSlow       = errors.New("the request was canceled to fail over to a faster node")
 	errSilent     = errors.New("does not respond")

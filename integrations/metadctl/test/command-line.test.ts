@@ -28,7 +28,7 @@ test.for([
   ['backup list', /backup has no subcommand "list".* pass \.\/list\n$/],
   ['backup status --force', /backup has no subcommand "status".* pass \.\/status\n$/],
 ] as const)('%s is a usage error, and sends no request', async ([line, message]) => {
-  const { run, requests } = await nodeOf('0.10.0');
+  const { run, requests } = await nodeOf('0.11.0');
   expect(await run(line)).toEqual({ code: 2, output: expect.stringMatching(message) });
   expect(requests).toEqual([]);
 });
@@ -41,7 +41,7 @@ test.for(['status', 'get /a', 'put /a b', 'host list', 'member remove 3', 'backu
       expect(await run(line)).toEqual({
         code: 1,
         output: expect.stringMatching(
-          /^metadctl: node 7 runs a release older than 0\.10\.0; upgrade all nodes to 0\.10\.0 first, or stop all nodes/,
+          /^metadctl: node 7 runs a release older than 0\.11\.0; upgrade all nodes to 0\.11\.0 first, or stop all nodes/,
         ),
       });
       expect(requests).toEqual(['GET /v1/cluster/status']);

@@ -44,8 +44,8 @@ function statusOf(id: number, { all, reports, silent, unlinked = [], cut }: Situ
     current_leader: 1,
     last_log_index: 50_000,
     last_applied: { index: 50_000 },
-    release: '0.11.0',
-    feature_level: 9,
+    release: '0.12.0',
+    feature_level: 10,
     membership_config: { membership: { configs: [[1, 2, 3]], nodes } },
     links: byId(isLinked, IDS.toSpliced(id - 1, 1)),
     replication: id === 1 ? byId(() => ({ index: 50_000 })) : null,
@@ -92,7 +92,7 @@ const reporting = (id: number, report: Report): Situation => ({ reports: { [id]:
 const HANGS = { sync_fault: 'an fsync of the log does not return' };
 const LEADERLESS = { state: 'Candidate', current_leader: null, stale: true, fault_tolerance: 0 };
 const QUARANTINED = { state: 'Shutdown', current_leader: null, stale: true };
-const EARLIER = { release: '0.10.0' };
+const EARLIER = { release: '0.11.0' };
 const TOO_OLD = { release: '0.9.0', overloaded: undefined, serving: undefined };
 const NO_TOKEN: Silence = { cause: 'noToken' };
 
@@ -292,7 +292,7 @@ const MEMBER_CASES: readonly [
   [
     'runs an earlier release',
     (id) => reporting(id, EARLIER),
-    { releases: '0.10.0 \\(node #\\) => upgrade' },
+    { releases: '0.11.0 \\(node #\\) => upgrade' },
     false,
   ],
   [
@@ -351,13 +351,13 @@ test.for<[string, Situation, Said]>([
     { asked: 2, reports: { 1: TOO_OLD, 3: { release: undefined, expiries: undefined } } },
     {
       releases:
-        /^the release on node 1, node 3 is older than 0.10.0 => upgrade all nodes to 0.10.0 first, or stop all/,
+        /^the release on node 1, node 3 is older than 0.11.0 => upgrade all nodes to 0.11.0 first, or stop all/,
     },
   ],
   [
     'the feature level is too low',
-    { all: { ...EARLIER, feature_level: 8 } },
-    { releases: /feature level 8, but this release needs level 9 => remove the setting max_feature_level/ },
+    { all: { ...EARLIER, feature_level: 9 } },
+    { releases: /feature level 9, but this release needs level 10 => remove the setting max_feature_level/ },
   ],
   [
     'a learner has not yet applied the feature level',

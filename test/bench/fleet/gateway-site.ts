@@ -59,8 +59,8 @@ export async function startSite(dir: string, options: SiteOptions): Promise<Site
   const script = isPrevious ? buildPreviousRelease().metad : undefined;
   const cluster = (await startCluster(dir, { flags, script, collects: true })) as unknown as Cluster;
   const { nodes, leader } = cluster;
-  await until(async () => /^metad_feature_level (9|\d\d)/m.test(await metricsOf(nodes[0])), {
-    what: 'level 9',
+  await until(async () => /^metad_feature_level \d\d/m.test(await metricsOf(nodes[0])), {
+    what: 'level 10',
   });
   await registerGuests(nodes[0].manage, guests);
   const keys = await addGateways(nodes[0].manage, gateways);

@@ -9,7 +9,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 // A fake takes the place of node 3. It behaves like a node whose release is too old for a link.
 
 const OFFER = 'metad-peer/4, metad-peer/3, metad-peer/2';
-const STEP = 'upgrade it to 0.10.0 first, or stop all nodes and start them with release';
+const STEP = 'upgrade it to 0.11.0 first, or stop all nodes and start them with release';
 
 const cluster = useCluster();
 

@@ -19,7 +19,7 @@ const TRUSTED = new X509Certificate(CA).fingerprint256.replaceAll(':', '').toLow
 function gateway(name: string, more: Partial<GatewayDetails> = {}): GatewayDetails {
   return {
     ...{ name, state: 'up', problems: [], removed: false, markedOff: null, lastContactMs: 500 },
-    ...{ addresses: ['10.0.0.21'], key: null, release: '0.10.0', guard: true, authorities: [TRUSTED] },
+    ...{ addresses: ['10.0.0.21'], key: null, release: '0.11.0', guard: true, authorities: [TRUSTED] },
     counts: { served: 1, unserved: 0, ignored: 0 },
     ...{ nics: [], warnings: [], ...more },
   };
@@ -72,7 +72,7 @@ test('gateway list adds the condition beside the key in use, and --keep_newest w
   told.gateways = [gateway('hv1', { key: old.key })];
   const { output } = await run('gateway list');
   expect(output).toMatch(
-    RegExp(`${old.key.slice(0, 12)} .* lan +up +0s ago +0.10.0 +\\w{12} +in place +1 served`),
+    RegExp(`${old.key.slice(0, 12)} .* lan +up +0s ago +0.11.0 +\\w{12} +in place +1 served`),
   );
   expect(output).toMatch(RegExp(`${newest.key.slice(0, 12)} .* lan +unused`));
   expect((await run('gateway list -o value')).output.trim()).toBe('hv1');

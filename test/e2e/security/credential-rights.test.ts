@@ -6,11 +6,8 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
-import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
-import { METAD } from '../../harness/script-process.ts';
 import { FLAGS, OWN, tokenRequests } from '../../harness/token-requests.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { skipFor } from '../../runner/skips.ts';
 
 const cluster = useCluster();
 const { requestOf, ask, open, statusOf, revoke, make } = tokenRequests(cluster);
@@ -28,30 +25,6 @@ function written(token: string, line: string, body: unknown, key = crypto.random
 }
 
 beforeAll(() => cluster.form(1, ...FLAGS));
-
-describe(
-  'a state of feature level 2, whose idempotency keys are shared by all credentials',
-  skipFor(whyNoPreviousRelease()),
-  () => {
-    const old = useCluster();
-    const { ask, make, putKeyed } = tokenRequests(old);
-
-    test('applies a retry across the upgrade once', { timeout: 900_000 }, async () => {
-      old.install(1, buildPreviousRelease().metad);
-      await old.form(1, ...FLAGS, '--max_feature_level', '2');
-      const [ann, bob] = [await make('ann', { write: true }), await make('bob', { write: true })];
-      expect([await putKeyed(ann, 'old', 'a'), await putKeyed(bob, 'old', 'b')]).toEqual([200, 422]);
-      await old.kill9(1);
-      old.install(1, METAD);
-      await old.start(1, ...FLAGS);
-      await waitUntil(async () => {
-        const { Ok } = json(await ask(OWN, 'GET /metrics')) as { Ok: Record<string, number> };
-        return Ok.feature_level === Ok.max_feature_level;
-      }, 'the highest feature level');
-      expect([await putKeyed(ann, 'old', 'a'), await putKeyed(bob, 'old', 'b')]).toEqual(['replayed', 200]);
-    });
-  },
-);
 
 describe('a revocation', () => {
   test.for([true, false])('ends an open wait (with a change: %s)', async (changes) => {

@@ -168,7 +168,7 @@ test('an unknown key, or none, gets 401 and loses its connection', async () => {
 });
 
 test('a gateway that is too old is told to upgrade, and the log says so at a limited rate', async () => {
-  const step = 'the gateway is too old for this node; upgrade the gateway to 0.10.0 or later';
+  const step = 'the gateway is too old for this node; upgrade the gateway to 0.11.0 or later';
   const options = { ALPNProtocols: ['metad-gateway/1'], ca: readFileSync(tls.ca) };
   for (let attempt = 0; attempt < 15; attempt += 1) {
     const socket = connectTls(port(), '127.0.0.1', options);

@@ -74,7 +74,7 @@ test(
 );
 
 test(
-  'an upgrade refuses a cluster below feature level 9, or of a release that is too old',
+  'an upgrade refuses a cluster below feature level 10, or of a release that is too old',
   SLOW,
   async () => {
     const [one = ''] = THREE;
@@ -82,13 +82,13 @@ test(
     const { lab } = site;
     lab.buildOldRelease();
     await site.ok(
-      `apt-get install old.deb; METAD_MAX_FEATURE_LEVEL=8 metadctl init ${one} --ssh admin --package old.deb`,
+      `apt-get install old.deb; METAD_MAX_FEATURE_LEVEL=9 metadctl init ${one} --ssh admin --package old.deb`,
     );
     await site.ok('apt-get install metad.deb');
     const upgrade = `metadctl cluster upgrade ${PACKAGE} --force`;
     expect(await site.run(upgrade)).toEqual(
       refusal(
-        /nothing was changed, because the cluster has feature level 8.*remove the setting max_feature_level/,
+        /nothing was changed, because the cluster has feature level 9.*remove the setting max_feature_level/,
       ),
     );
 
@@ -98,7 +98,7 @@ test(
       `import { readFileSync } from 'node:fs';
     import { createServer } from 'node:https';
     const [cert, key] = ['crt', 'key'].map((ending) => readFileSync('/etc/metad/node-1.' + ending));
-    const status = JSON.stringify({ Ok: { id: 1, release: '0.9.0', membership_config: {} } });
+    const status = JSON.stringify({ Ok: { id: 1, release: '0.10.0', membership_config: {} } });
     createServer({ cert, key }, (_, response) => response.end(status)).listen(9611, '${one}');`,
     );
     await lab.ok(one, 'systemctl stop metad; setsid "$NODE" old-node.mjs > /dev/null 2>&1 &');
@@ -107,7 +107,7 @@ test(
     );
     expect(await site.run(upgrade)).toEqual(
       refusal(
-        /node 1 runs a release older than 0\.10\.0; upgrade all nodes to 0\.10\.0 first, or stop all/,
+        /node 1 runs a release older than 0\.11\.0; upgrade all nodes to 0\.11\.0 first, or stop all/,
         1,
       ),
     );

@@ -299,7 +299,7 @@ test(
     await needSnapshot(3);
     await writeEveryKind('after-snapshot', [3, 2]);
 
-    await replace(3, METAD, '--max_feature_level', '9');
+    await replace(3, METAD);
     await served();
     await restoreAndBackUp(folder);
     await stream.stop();
@@ -309,18 +309,14 @@ test(
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
     await expectNoFalseAlarm(cluster);
 
-    // Node 3 has held the feature level back, so the whole cluster can be rolled back.
+    // Both releases have the same feature level, so the whole cluster can be rolled back.
     for (const id of [1, 2, 3]) await replace(id, old);
     await writeEveryKind('all-back', [1, 2]);
     expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
 
-    for (const id of [1, 2, 3]) {
-      expect((await cluster.metrics(id)).Ok.feature_level).toBe(9);
-      await replace(id, METAD);
-    }
-    await untilHighestLevel(cluster);
+    for (const id of [1, 2, 3]) await replace(id, METAD);
     expect((await cluster.metrics(1)).Ok.feature_level).toBe(10);
-    await writeEveryKind('risen', [1, 2]);
+    await writeEveryKind('again', [1, 2]);
     expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
     await expectNoFalseAlarm(cluster);
   },

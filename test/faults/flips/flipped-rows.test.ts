@@ -9,7 +9,6 @@ import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { compareThrough } from '../../harness/comparison.ts';
 import {
   compareAll,
-  damage,
   repaired,
   replaceBytes,
   stateFileOf,
@@ -18,9 +17,12 @@ import {
 } from '../../harness/disks.ts';
 import { json, type Reply } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { buildPreviousRelease, whyNoPreviousRelease } from '../../harness/previous-release.ts';
+import { METAD } from '../../harness/script-process.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { isLong, SEED } from '../../runner/effort.ts';
+import { skipFor } from '../../runner/skips.ts';
 import { untilHighestLevel } from '../feature-level.ts';
 import { inFile, inTree } from './damage.ts';
 import { forgetRepair } from './flip-rounds.ts';
@@ -328,7 +330,7 @@ describe(`three nodes, seed ${SEED}`, () => {
   );
 });
 
-describe('the migration of three nodes', () => {
+describe('the migration of three nodes', skipFor(whyNoPreviousRelease()), () => {
   const cluster = useCluster();
   const waiting = (id: number) => {
     const db = new Database(stateFileOf(cluster, id), { readonly: true });
@@ -339,17 +341,23 @@ describe('the migration of three nodes', () => {
     }
   };
 
-  test('survives a crash, lets writes continue, and leaves earlier damage to the consistency check', async () => {
+  test('survives a crash, lets writes continue, and leaves earlier damage to the consistency check', {
+    timeout: 900_000,
+  }, async () => {
+    // This release always has checksums, but the previous one can be held at a level without them.
+    for (const id of [1, 2, 3]) cluster.install(id, buildPreviousRelease().metad);
     await formWithHosts(cluster, 3, '--max_feature_level', '9');
     await cluster
       .client()
       .data.merge('/many', Object.fromEntries(Array.from({ length: 30_000 }, (_, i) => [i, ''])));
-    await damage(cluster, 3, (file) => replaceBytes(file, RIGHT, WRONG), ...FLAGS);
-    await cluster.ready(3);
-    for (const id of [1, 2]) {
-      await cluster.stop(id);
-      await cluster.start(id, ...FLAGS);
+    await cluster.converged();
+    for (const id of cluster.ids) await cluster.stop(id);
+    replaceBytes(stateFileOf(cluster, 3), RIGHT, WRONG);
+    for (const id of cluster.ids) {
+      cluster.install(id, METAD);
+      cluster.launch(id, ...FLAGS);
     }
+    for (const id of cluster.ids) await cluster.ready(id);
     await untilHighestLevel(cluster);
     await cluster.kill9(2);
     expect(waiting(2)).toBeGreaterThan(0);

@@ -140,9 +140,7 @@ function Results({
 /** Lists the first addresses that have a mapping or rules, but no host. */
 function Clients() {
   const { client } = useSession();
-  const read = useRead('clients', (options) =>
-    client.clients.page({ ...options, macs: true, pageSize: PAGE_HOSTS }),
-  );
+  const read = useRead('clients', (options) => client.clients.page({ ...options, pageSize: PAGE_HOSTS }));
   const clients = read.value?.items ?? [];
   if (clients.length === 0) return null;
   return (

@@ -12,7 +12,6 @@ import { findLeaderFault, findNonMemberFault } from '../../../operator-shared/sr
 import { isCatchingUp } from '../../../operator-shared/src/invited-learner-checks.ts';
 import { checkMembers, type Fault, NOT_CAUGHT_UP } from '../../../operator-shared/src/member-checks.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
-import { findRestoreDuringUpgrade } from '../../../operator-shared/src/unconfirmed-restore.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, waitUntil } from '../framework/progress.ts';
@@ -202,7 +201,7 @@ function findProblem(view: EndpointsView): string | null {
   if (asked.state === 'Shutdown')
     return `node ${asked.id} is in quarantine, so it does not take part in the cluster; run metadctl check health`;
   const hasLeader = leader !== null || asked.current_leader !== null;
-  if (hasLeader && hasQuorum) return findRestoreDuringUpgrade(view);
+  if (hasLeader && hasQuorum) return null;
   return (
     `the cluster has no ${hasLeader ? 'quorum' : 'leader'}; start a majority of the voters, and if their addresses have ` +
     'changed, run metadctl member move. If the voters are already running, run metadctl check health for details'

@@ -114,7 +114,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const hosts = await readByName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
     const addressesWithoutHost = await readByName(
       scope.hosts,
-      client.clients.list({ macs: true, signal }),
+      client.clients.list({ signal }),
       ({ address }) => address,
     );
     const ranges = await readByName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);

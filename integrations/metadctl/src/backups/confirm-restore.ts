@@ -1,12 +1,8 @@
 import type { UnconfirmedRestore } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { ago, plural, printable, shortTime } from '../../../operator-shared/src/text.ts';
-import {
-  ignoresRestoreHold,
-  unconfirmedRestoreOf,
-} from '../../../operator-shared/src/unconfirmed-restore.ts';
+import { unconfirmedRestoreOf } from '../../../operator-shared/src/unconfirmed-restore.ts';
 import { readStartingCluster } from '../admin/read-cluster.ts';
-import { CommandError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 
@@ -41,13 +37,6 @@ async function confirmRestore(flags: ConfirmFlags, session: ManageSession): Prom
   const { client, signal, output, print, show } = session;
   const view = await readStartingCluster(session);
   const backup = unconfirmedRestoreOf(view);
-  if (ignoresRestoreHold(view.asked)) {
-    const old = printable(`node ${view.asked.id} runs ${view.asked.release}, which cannot confirm a restore`);
-    if (backup !== undefined) throw new CommandError(`${old}; specify only upgraded nodes in --endpoints`);
-    session.warn(
-      `${old}, and serves guests without that; run this command again when you have upgraded one node`,
-    );
-  }
   if (backup === undefined) {
     const text = printable(`The cluster ${view.asked.cluster} has no restore that needs a confirmation.`);
     return show({ confirmed: true }, { table: () => text, value: () => 'true' });

@@ -2,7 +2,6 @@ import { PACKAGE_VERSION } from '@metad/cluster-api/internal';
 import { isTooOld, OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import type { ClusterView } from '../../../operator-shared/src/cluster-view.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
-import { findRestoreDuringUpgrade } from '../../../operator-shared/src/unconfirmed-restore.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { readPackage } from '../setup/machine.ts';
@@ -67,10 +66,7 @@ export async function upgrade(
     await machine.run(START);
     const obstacle = `node ${node.id} is not yet healthy on release ${release}`;
     if (node.isLearner) await waitForPort(holder, 'data', cluster);
-    else
-      await cluster.waitFor((view) =>
-        runs(view, node.id) && isHealthy(view, node.id) ? findRestoreDuringUpgrade(view) : obstacle,
-      );
+    else await cluster.waitFor((view) => (runs(view, node.id) && isHealthy(view, node.id) ? null : obstacle));
     cluster.print(`${holder.address} runs ${release}`);
   }
   await tellWhatIsOlder(release, cluster);

@@ -18,12 +18,9 @@ export async function assignGateways(
   for (const warning of warnings) if (!shown.includes(warning)) session.warn(printable(warning));
   for (const [reason, group] of Map.groupBy(skipped, (one) => one.reason))
     session.warn(`skipped ${listNames(group)}: ${printable(reason)}`);
-  // Only a node of 0.10.0 confirms a change that has skipped all gateways.
-  if (gateways.length === 0)
+  if (gateways.length === 0 && skipped.length === 0)
     throw conflict(
-      skipped.length > 0
-        ? 'nothing was changed, because all selected gateways were skipped; correct the causes in the warnings above, and run the command again'
-        : 'nothing was changed, because the cluster has no gateways; create one with metadctl gateway add',
+      'nothing was changed, because the cluster has no gateways; create one with metadctl gateway add',
     );
   if (change.dryRun)
     return session.show(result, {

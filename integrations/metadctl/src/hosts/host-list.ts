@@ -211,7 +211,7 @@ async function readPage(
   if ((flags.tenant ?? flags.state ?? flags.reboot) !== undefined)
     return await readPageWithStates(cursor, pageSize, flags, session);
   if (list === 'clients') {
-    const page = await client.clients.page({ macs: true, cursor, pageSize, signal });
+    const page = await client.clients.page({ cursor, pageSize, signal });
     const addressGrants = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
     return {
       hosts: inNetwork(addressGrants, network).map(addressWithoutHost),
@@ -233,7 +233,7 @@ async function readPage(
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
   const listsAddressesWithoutHost =
     (prefix ?? search ?? profile ?? instanceId) === undefined &&
-    (await client.clients.page({ macs: true, pageSize: 1, signal })).items.length > 0;
+    (await client.clients.page({ pageSize: 1, signal })).items.length > 0;
   return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
 }
 

@@ -69,7 +69,7 @@ async function expectNoReaders(
   session: ManageSession,
 ): Promise<void> {
   const readers = host.addressGrants.map((one) => one.address);
-  for await (const unnamed of session.client.clients.list({ macs: true, signal: session.signal }))
+  for await (const unnamed of session.client.clients.list({ signal: session.signal }))
     if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
   const others = readers.filter((address) => !addressGrants.some((one) => one.address === address));
   if (others.length === 0) return;

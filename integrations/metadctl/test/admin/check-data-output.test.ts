@@ -34,7 +34,7 @@ function checked(
   const comparison = { index: 7, time: '2027-01-31T09:30:00Z', trusted: null, result, nodes };
   const statusOf = (id: number): Partial<ClusterStatus> => ({
     id,
-    release: '0.11.0',
+    release: '0.12.0',
     damage: null,
     stuck_threads: [],
     state: ['Leader', 'Follower', 'Follower'][id - 1] ?? 'Learner',

@@ -17,7 +17,7 @@ function statusOf(id: number, leader: number | null, missed: readonly number[]):
   const others = IDS.filter((other) => other !== id);
   return {
     id,
-    release: '0.11.0',
+    release: '0.12.0',
     damage: null,
     stuck_threads: [],
     state: id === leader ? 'Leader' : 'Follower',

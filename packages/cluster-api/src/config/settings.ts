@@ -68,7 +68,7 @@ export const SETTINGS = z.object({
       .refine((level) => level >= MIN_FEATURE_LEVEL, LEVEL_TOO_LOW)
       .describe('<level>'),
     null,
-    'Highest feature level (similar to the cluster version of etcd) that the cluster may use, at least 9. Default: the highest that all members support',
+    'Highest feature level (similar to the cluster version of etcd) that the cluster may use, at least 10. Default: the highest that all members support',
   ),
   pid_file: node(path(), null, 'File to write the process id to'),
 

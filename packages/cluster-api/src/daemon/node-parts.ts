@@ -446,7 +446,7 @@ export class NodeParts {
     releases.noteState(this.store.state);
     this.node.onApplied((batch) => releases.noteBatch(batch));
     return new CallRouter({
-      handovers: { releases, currentLevel: () => this.store.state.featureLevel },
+      handovers: { releases },
       runtime: SYSTEM_RUNTIME,
       node: this.node,
       leaderCalls: this.leaderCalls,

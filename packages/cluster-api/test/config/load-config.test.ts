@@ -796,9 +796,9 @@ test.each([
 });
 
 test('max_feature_level below the minimum is refused with the upgrade step', () => {
-  expect(errors(['--max_feature_level', '8'])).toEqual([
-    expect.stringContaining('needs feature level 9 or higher; remove the setting from all nodes'),
+  expect(errors(['--max_feature_level', '9'])).toEqual([
+    expect.stringContaining('needs feature level 10 or higher; remove the setting from all nodes'),
   ]);
   expect(errors(['--max_feature_level', 'x'])).toHaveLength(1);
-  expect(config(['--max_feature_level', '9']).maxFeatureLevel).toBe(9);
+  expect(config(['--max_feature_level', '10']).maxFeatureLevel).toBe(10);
 });

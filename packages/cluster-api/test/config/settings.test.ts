@@ -42,7 +42,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   id: { words: ['--id', '2'], raft: { id: 2 as RaftConfig['id'] } },
   data_dir: { words: ['--data_dir', '/elsewhere'] },
   log_level: { words: ['--log_level', 'debug'] },
-  max_feature_level: { words: ['--max_feature_level', '9'] },
+  max_feature_level: { words: ['--max_feature_level', '10'] },
   pid_file: { words: ['--pid_file', '/run/metad.pid'] },
   listen: { words: ['--listen', ':8080'] },
   listen_manage: { words: ['--listen_manage', '127.0.0.1:1'] },

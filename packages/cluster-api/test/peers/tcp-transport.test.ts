@@ -521,7 +521,7 @@ describe('the protocol of a link', () => {
   ] as const)('does not exist if a node that is too old %s', async ([, one, two]) => {
     const { dialler, answerer } = await between(one, two);
     const reason = expect.stringMatching(
-      /up to metad-peer\/4 .*: upgrade it to 0\.10\.0 first, or stop all nodes and start them with release/,
+      /up to metad-peer\/4 .*: upgrade it to 0\.11\.0 first, or stop all nodes and start them with release/,
     );
     await until(() => expect(dialler.eventsOf('linkRefused')).not.toEqual([]));
     expect(dialler.eventsOf('linkRefused')[0]).toMatchObject({ direction: 'dialled', reason });

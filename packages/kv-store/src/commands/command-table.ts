@@ -90,7 +90,7 @@ export const COMMANDS = {
   recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'admin', isAlone: true, grows: false },
   recordBackupPlace: { code: 50, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
   retireBackupPlace: { code: 51, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
-  // The manage API sends these only from `LEASES_LEVEL` on. That level has no write format of its own.
+  // These were added at `LEASES_LEVEL`, which has no write format of its own.
   acquireLease: { code: 64, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: true },
   releaseLease: { code: 65, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
   renewLeases: { code: 66, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },

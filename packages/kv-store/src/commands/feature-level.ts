@@ -92,9 +92,6 @@ export const VISIBLE_EQUALS_LEVEL = 9;
 /** `enrollHost` has no effect on a VM whose MAC address is registered for another tenant: see tenant-boundary.ts. */
 export const TENANT_BOUNDARY_LEVEL = 9;
 
-/** A node responds to the calls by which a write waits until all members know an address's new owner. */
-export const HANDOVER_LEVEL = 10;
-
 /** A write is refused if it passes a host, a profile or their data to another tenant: see tenant-data.ts. */
 export const TENANT_DATA_LEVEL = 10;
 
@@ -113,7 +110,7 @@ export const STRICT_WRITES_LEVEL = 10;
 /** Deletions are recorded, so that a condition on a branch does not depend on the history: see deletions.ts. */
 export const EXACT_CONDITIONS_LEVEL = 10;
 
-/** The result of a write says if it has changed nothing. Nodes of 0.10.0 cannot read that in a leader's response. */
+/** The result of a write says if it has changed nothing. */
 export const UNCHANGED_RESULT_LEVEL = 10;
 
 /** The rows of the state have checksums, in columns that an earlier release can't handle: see row-checksums.ts. */
@@ -126,7 +123,7 @@ export const LEASES_LEVEL = 10;
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.
  */
-export const MIN_FEATURE_LEVEL = 9;
+export const MIN_FEATURE_LEVEL = 10;
 
 /**
  * The highest level that this release supports. Raise it for a new feature, unless no release has this level yet. A new

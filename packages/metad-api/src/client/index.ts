@@ -149,7 +149,6 @@ export {
 } from './vm/managed-gateways.ts';
 export type {
   BootFile,
-  ClientListOptions,
   Enrolled,
   HostIdentity,
   HostListOptions,

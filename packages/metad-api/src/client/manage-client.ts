@@ -39,12 +39,7 @@ import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
 import { Audience } from './vm/delivery.ts';
 import { Fleet } from './vm/delivery-activity.ts';
 import { ManagedGateways } from './vm/managed-gateways.ts';
-import {
-  type ClientListOptions,
-  isUnnamedClient,
-  ManagedHosts,
-  type UnnamedClient,
-} from './vm/managed-hosts.ts';
+import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './vm/managed-hosts.ts';
 import { ManagedIdentity } from './vm/managed-identity.ts';
 import {
   ManagedNetworks,
@@ -127,7 +122,7 @@ export class MetadManageClient {
   readonly profiles: ManagedProfiles;
   readonly reports: ManagedReports;
   /** The addresses that have a mapping or rules, and no host. */
-  readonly clients: ManagedList<UnnamedClient, ClientListOptions>;
+  readonly clients: ManagedList<UnnamedClient>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
   readonly networks: ManagedNetworks;
   readonly gateways: ManagedGateways;
@@ -158,7 +153,6 @@ export class MetadManageClient {
     this.clients = new ManagedList(this.#calls, {
       name: 'clients',
       isItem: isUnnamedClient,
-      filtersOf: ({ macs }) => ({ macs: check('macs', macs, FLAG) ? 'true' : undefined }),
     });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedNetworks(this.#calls, NETWORKS);

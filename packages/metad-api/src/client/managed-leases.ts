@@ -6,7 +6,6 @@ import { expectDocument, type ManageCalls, type ManageReadOptions } from './mana
 import type { PageBody } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
-import { explainMissingRoute } from './releases.ts';
 
 /** One acquisition of a lease. */
 export interface Lease {
@@ -57,7 +56,6 @@ const NOTICE_PART = 0.1;
 const RETRY_PART = 0.025;
 const OUTAGE_PAUSE_MS = 100;
 const TTL_MS: Rule = ['1000 to 86400000', (ms) => typeof ms === 'number' && ms >= 1000 && ms <= 86_400_000];
-const ifMissing = explainMissingRoute('leases');
 
 /** `manage.leases`. A lease serves as a lock, as an election, and as a time to live for values. */
 export class ManagedLeases {
@@ -79,7 +77,7 @@ export class ManagedLeases {
       const wait = Math.round(Math.max(Math.min(givenUpAt - sentAt, holdMs), 0)) / 1000;
       try {
         const request = { method: 'POST', target, body: { ttl, holder, wait } } as const;
-        const { document } = await this.#calls.make(request, { signal }).catch(ifMissing);
+        const { document } = await this.#calls.make(request, { signal });
         const { validFor, ...lease } = expectDocument(document, isAcquired, 'a lease');
         const [deadline, receivedAt] = [sentAt + validFor * 1000, performance.now()];
         if (deadline - receivedAt > ttlMs / 2) return this.#hold(lease, deadline);
@@ -113,7 +111,7 @@ export class ManagedLeases {
   }
 
   async #page(path: string, query: { limit: number; cursor?: string | null }, options: ManageReadOptions) {
-    const { document } = await this.#calls.get('/v1/leases', path, query, options).catch(ifMissing);
+    const { document } = await this.#calls.get('/v1/leases', path, query, options);
     return expectDocument(document, isPage, 'leases');
   }
 

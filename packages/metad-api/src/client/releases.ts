@@ -1,7 +1,7 @@
 import { MetadError } from './metad-error.ts';
 
 /** The oldest release of a node that the client, metadctl and the console support. */
-export const OLDEST_RELEASE = '0.10.0';
+export const OLDEST_RELEASE = '0.11.0';
 
 export const UPGRADE_STEP = `upgrade all nodes to ${OLDEST_RELEASE} first, or stop all nodes and start them with this release`;
 
@@ -13,14 +13,6 @@ export function isTooOld(release: string | undefined): boolean {
 function rankOf(release: string): number {
   const [major = 0, minor = 0] = release.split('.').map(Number);
   return major * 1000 + minor;
-}
-
-/** Returns a handler for `catch`, for a route that nodes of 0.10.0 do not have. Delete it once 0.10.0 is not supported. */
-export function explainMissingRoute(what: string): (error: unknown) => never {
-  return (error) => {
-    if (!(error instanceof MetadError && error.status === 404)) throw error;
-    throw new MetadError('invalid', `${what} need release 0.11.0; finish the upgrade of all nodes`);
-  };
 }
 
 /** The error for a response that shows that the node has ignored a part of the request. */

@@ -244,8 +244,10 @@ describe('the manage API', () => {
 
   test('lists hidden values on request', async () => {
     const {
+      node,
       manage: { data },
     } = await start();
+    node.replica.allowHiding();
     const stored = { '/a': '1', '/a/b': '2' };
     await data.merge('/', stored);
     expect((await data.firstLeaves('/a')).leaves).toEqual([['/a/b', '2']]);

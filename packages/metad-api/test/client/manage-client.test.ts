@@ -284,12 +284,12 @@ test('a node that is too old is refused, and the error names the upgrade step', 
     else show(response, 4);
   });
   const { cluster, data, hosts } = clientOf([node.url]);
-  const refusal = { kind: 'invalid', message: expect.stringContaining('upgrade all nodes to 0.10.0 first') };
-  for (release of [undefined, '0.2.0', '0.9.12']) {
+  const refusal = { kind: 'invalid', message: expect.stringContaining('upgrade all nodes to 0.11.0 first') };
+  for (release of [undefined, '0.2.0', '0.9.12', '0.10.3']) {
     expect(await failure(cluster.status())).toMatchObject(refusal);
     expect(await failure(cluster.members())).toMatchObject(refusal);
   }
-  for (release of ['0.10.0', '0.11.0-rc.1', '1.0.0'])
+  for (release of ['0.11.0', '0.12.0-rc.1', '1.0.0'])
     expect(await cluster.status()).toMatchObject({ release });
   // A missing route must not look like an empty result.
   expect(await failure(hosts.page())).toMatchObject(refusal);

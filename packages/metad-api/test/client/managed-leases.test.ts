@@ -110,17 +110,6 @@ test('a client that waits for a lease outlasts an outage, but one that has never
   expect((await leases.acquire('/l', { ttlMs: 600_000 })).token).toBe(1);
 });
 
-test('a node of the previous release is reported as such, and not as a missing path', async () => {
-  const { port } = await listening((_, response) => response.writeHead(404).end('{"message":"Not found"}'));
-  const { leases, audience } = new MetadManageClient({ endpoints: [`http://127.0.0.1:${port}`] });
-  for (const call of [
-    () => leases.acquire('/l', { ttlMs: 1000 }),
-    () => leases.get('/l'),
-    () => audience.rollout(1, { path: '/a' }),
-  ])
-    await expect(call()).rejects.toThrow('need release 0.11.0');
-});
-
 test('a client that is paused before it reads the response is not told that it holds an expired lease', async () => {
   const { node, manage, expire } = await start();
   let pausedMs = 0;

@@ -81,6 +81,16 @@ export class InProcessReplica implements Replica {
     });
   }
 
+  /** Lets the following writes hide values, as writes did before feature level 10. Stored data may have such values. */
+  allowHiding(): void {
+    const { encode } = this;
+    this.encode = (command) => {
+      if (command.type !== 'write') return encode(command);
+      const { isStrict: _, ...write } = command;
+      return encode(write);
+    };
+  }
+
   /** Applies several commands as one batch, as a group commit does. */
   applyAll(commands: readonly Command[]): AppliedBatch {
     return this.#apply(commands).batch;

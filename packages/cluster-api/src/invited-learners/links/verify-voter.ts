@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { ZERO_LOG_ID } from '@metad/raft-core';
 import type { KeyPair } from '../../invitations/key-pair.ts';
 import { followVoterLists, type VoterList } from '../../invitations/voter-list.ts';
-import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
+import { explainOldRelease, type PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import type { EncryptedConnection } from './encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,
@@ -58,6 +58,8 @@ export async function verifyVoter(
   const voter = trust.voterList.voters.find(({ key }) => key === proof.key);
   if (voter === undefined || !handshake.isProved('voter', proof))
     throw new Error('the server has not proved that it is a voter of this cluster');
+  const oldReleaseReason = explainOldRelease({ node: voter.id, levels });
+  if (oldReleaseReason !== null) throw new Error(oldReleaseReason);
   return {
     peer: { node: voter.id, instance: voter.key, run, cluster, membership: ZERO_LOG_ID, levels },
     introduce(self, key, invitation) {

@@ -17,7 +17,7 @@ export interface CallRouterOptions extends ForwarderOptions {
   readonly leaderCalls: Pick<LeaderCalls, 'execute'> & { readonly largeWrites: Pick<LargeWrites, 'execute'> };
   readonly metrics: ConsensusMetrics;
   /** Default: no write waits for other members. */
-  readonly handovers?: Pick<HandoversOptions, 'releases' | 'currentLevel'>;
+  readonly handovers?: Pick<HandoversOptions, 'releases'>;
   /** Maximum number of open calls, including those that wait for a leader. More are refused as `overloaded`. */
   readonly maxOpenCalls: number;
   /** Maximum size of their commands. A single command may be larger. */

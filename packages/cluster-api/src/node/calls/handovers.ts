@@ -1,4 +1,4 @@
-import { decodeCommand, HANDOVER_LEVEL, isSlowToDecode } from '@metad/kv-store/internal';
+import { decodeCommand, isSlowToDecode } from '@metad/kv-store/internal';
 import type { LogIndex } from '@metad/raft-core';
 import type { AppliedCall, CallOutcome } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
@@ -10,7 +10,6 @@ export interface HandoversOptions {
   readonly runtime: Pick<Runtime, 'now'>;
   readonly node: Pick<Node, 'until'>;
   readonly releases: Releases;
-  readonly currentLevel: () => number;
   readonly callLeader: (call: AppliedCall) => Promise<CallOutcome>;
 }
 
@@ -42,8 +41,8 @@ export class Handovers {
 
   /** A failed precondition or a conflict is held too, because the client may conclude that its first attempt succeeded. */
   async hold(command: Uint8Array, outcome: CallOutcome): Promise<CallOutcome> {
-    const { releases, currentLevel } = this.#options;
-    if (outcome.type !== 'done' || releases.isEmpty || currentLevel() < HANDOVER_LEVEL) return outcome;
+    const { releases } = this.#options;
+    if (outcome.type !== 'done' || releases.isEmpty) return outcome;
     const write = isSlowToDecode(command) ? null : decodeCommand(command);
     const release = write === null || write.type === 'write' ? releases.before(write) : undefined;
     if (release === undefined) return outcome;

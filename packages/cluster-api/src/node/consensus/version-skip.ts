@@ -47,6 +47,7 @@ export class VersionSkip {
       this.#isOwed ||= !isNewCluster && node.proofAgeMs > MAX_PROOF_AGE_MS;
     }
     if (!this.#isOwed || this.#proposedTerm === term) return;
+    // The data of an old release is below this level until the leader has raised it.
     if (store.state.featureLevel < SKIPPED_VERSIONS_LEVEL || node.status().transferTo !== null) return;
     this.#proposedTerm = term;
     void node.propose(encodeCommand({ type: 'skipVersions', time: now() })).then(({ type }) => {

@@ -1,7 +1,7 @@
 import type { NodeIdentity } from '@metad/kv-store';
 import { compareLogId, type LogId, type RaftStatus } from '@metad/raft-core';
 import { checkSameCluster, isExpectedInstance } from '../../peers/handshake/handshake.ts';
-import type { Admission, PeerIdentity } from '../../peers/handshake/peer-identity.ts';
+import { type Admission, explainOldRelease, type PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import { addAgainAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 
 export type KnownMemberships = Pick<RaftStatus, 'membership' | 'committedMembership'>;
@@ -18,6 +18,8 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
     );
   const otherClusterReason = checkSameCluster(self, peer);
   if (otherClusterReason !== null) return refuse(otherClusterReason);
+  const oldReleaseReason = explainOldRelease(peer);
+  if (oldReleaseReason !== null) return refuse(oldReleaseReason);
   const { logId, membership } = known.membership;
   // A node that is being removed is still a member until its removal is committed.
   const record = membership.nodes.get(peer.node) ?? known.committedMembership.membership.nodes.get(peer.node);

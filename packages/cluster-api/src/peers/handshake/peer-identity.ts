@@ -1,7 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store/internal';
+import { MAX_FEATURE_LEVEL, MIN_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store/internal';
+import { OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import { type LogId, logIndex, type NodeId, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { KEY } from '../../invitations/key-pair.ts';
+import { UPGRADE_STEP } from '../wire/protocol.ts';
 import { decodeFoundingView, encodeFoundingView, type FoundingView } from './founding-view.ts';
 
 // The HTTP headers that carry a `PeerIdentity`. Their names are part of the peer protocol.
@@ -55,6 +57,15 @@ export function supportedLevels(maxFeatureLevel: number | null): SupportedLevels
     known: MAX_FEATURE_LEVEL,
     allowed: Math.min(maxFeatureLevel ?? MAX_FEATURE_LEVEL, MAX_FEATURE_LEVEL),
   };
+}
+
+/**
+ * Returns the reason for refusing a peer whose release is older than `OLDEST_RELEASE`, or else null. Such a peer may
+ * support the same peer protocol, but it would stop at the entry that raises the cluster to `MIN_FEATURE_LEVEL`.
+ */
+export function explainOldRelease({ node, levels }: Pick<PeerIdentity, 'node' | 'levels'>): string | null {
+  if (levels.known >= MIN_FEATURE_LEVEL) return null;
+  return `node ${node} runs a release before ${OLDEST_RELEASE}: ${UPGRADE_STEP}`;
 }
 
 /** Whether this node accepts a link with a peer whose identity it knows. */

@@ -67,7 +67,7 @@ type BareChange =
   | { readonly type: 'transferLeader'; readonly to: NodeId | null };
 
 /**
- * Waits until the committed entry at `index` is applied. Only sent from `HANDOVER_LEVEL` on.
+ * Waits until the committed entry at `index` is applied.
  * - `awaitApplied`: on the node that gets the call, which need not be the leader.
  * - `awaitAppliedByAll`: on every node that may consider itself current.
  */

@@ -1,5 +1,6 @@
 import type { MetadApps } from '@metad/metad-api';
 import { isSourcePath, scheduler } from '@metad/metad-api/internal';
+import { OLDEST_RELEASE } from '@metad/metad-api/internal/releases';
 import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal/vm';
 import type { Connections } from '../../api/ports/connections.ts';
 import { runStreamInScope } from '../../api/ports/request-scope.ts';
@@ -18,7 +19,7 @@ export interface HandOver {
   readonly onTooOld: (address: string, reason: string) => void;
 }
 
-const TOO_OLD = 'the gateway is too old for this node; upgrade the gateway to 0.10.0 or later';
+const TOO_OLD = `the gateway is too old for this node; upgrade the gateway to ${OLDEST_RELEASE} or later`;
 /** A gateway shows the text of a 403 as the reason why the node is refusing it. */
 const TOO_OLD_RESPONSE = `HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: ${TOO_OLD.length}\r\n\r\n${TOO_OLD}`;
 /** The time that such a gateway has to send a request and read that response. */

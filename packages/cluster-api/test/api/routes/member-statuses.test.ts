@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../../src/api/routes/status-schema.ts';
 
 const STATUS = {
   id: 2,
-  release: '0.10.0',
+  release: '0.11.0',
   cluster: 'a cluster',
   instance: 'two',
   instances: { 1: 'one', 2: 'two' },
@@ -36,7 +36,7 @@ test.for(['0.9.0', undefined])(
   'a member of the release %s is listed with the upgrade step',
   async (release) => {
     const detail = expect.stringContaining(
-      'too old for this cluster: upgrade it to 0.10.0 first, or stop all',
+      'too old for this cluster: upgrade it to 0.11.0 first, or stop all',
     );
     expect(await listed({ ...STATUS, release })).toEqual({
       silent: { 2: { cause: 'failed', detail } },

@@ -7,7 +7,7 @@ import {
   version,
   writeOf,
 } from '@metad/kv-store';
-import { HANDOVER_LEVEL } from '@metad/kv-store/internal';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { awaitApplied } from '../../../src/node/calls/applied-calls.ts';
@@ -26,7 +26,6 @@ let cluster: NodeCluster;
 let leader: Member;
 let other: Member;
 let silent: Set<NodeId>;
-let level: number;
 let site: ReturnType<typeof serveWrites>;
 
 function execute({ node }: Member, call: AppliedCall): Promise<CallOutcome> {
@@ -47,7 +46,6 @@ function serveWrites(member: Member) {
     runtime: SYSTEM_RUNTIME,
     node,
     releases,
-    currentLevel: () => level,
     callLeader: (call) => execute(member, call),
   });
   const apply = async (operations: Operations, idempotencyKey = '') => {
@@ -78,12 +76,12 @@ async function expectPending(response: Promise<CallOutcome>): Promise<void> {
 }
 
 beforeEach(async () => {
-  [now, silent, level] = [0, new Set(), HANDOVER_LEVEL];
+  [now, silent] = [0, new Set()];
   vi.spyOn(SYSTEM_RUNTIME, 'now').mockImplementation(() => now);
   cluster = new NodeCluster(3);
   leader = await cluster.leader();
   other = cluster.member((leader.id % 3) + 1);
-  await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level }));
+  await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }));
   site = serveWrites(leader);
 });
 
@@ -188,11 +186,6 @@ describe('which writes wait', () => {
     const restarted = serveWrites(leader);
     expect((await restarted.write([DATA])).isHeld).toBe(false);
     expect((await restarted.write([host('blue')])).isHeld).toBe(true);
-  });
-
-  test('below the feature level, nothing waits', async () => {
-    level = HANDOVER_LEVEL - 1;
-    expect(await isHeld('', [host('red')], [], [host('blue', IP, true)])).toBe(false);
   });
 });
 

@@ -432,7 +432,7 @@ describe('below the minimum feature level', () => {
   test('a write and a preview are refused if the level does not rise', async () => {
     await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL - 1 }));
     const { lastLog } = leader.node.status();
-    const error = { type: 'noLink', message: expect.stringContaining('has not reached feature level 9') };
+    const error = { type: 'noLink', message: expect.stringContaining('has not reached feature level 10') };
     expect(await held().execute({ type: 'propose', command: command() })).toEqual({ type: 'refused', error });
     expect(await held().admit(command())).toEqual(error);
     expect(leader.node.status().lastLog).toEqual(lastLog);

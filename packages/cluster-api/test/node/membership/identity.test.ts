@@ -131,7 +131,7 @@ describe('a peer', () => {
   };
   const stored = { logId: at(5), membership: members };
   const known = { membership: stored, committedMembership: stored };
-  const levels = { known: 1, allowed: 1 };
+  const levels = { known: 10, allowed: 10 };
   const peer = { node: nodeId(2), instance: 'two', run: 'r', cluster: 'c', membership: at(5), levels };
   const unknownNode = { ...peer, node: nodeId(9) };
 
@@ -166,6 +166,11 @@ describe('a peer', () => {
       'a standby that was not added',
       { ...unknownNode, cluster: null, membership: ZERO_LOG_ID },
       'is not a member of this cluster yet',
+    ],
+    [
+      'a member of a release that is too old',
+      { ...peer, levels: { known: 9, allowed: 9 } },
+      'node 2 runs a release before 0.11.0: upgrade it to 0.11.0 first',
     ],
     ['a node with the same id', { ...peer, node: nodeId(1) }, 'two nodes have the id 1'],
   ])('%s', (_, who, verdict) => {

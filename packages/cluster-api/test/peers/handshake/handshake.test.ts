@@ -79,7 +79,7 @@ describe('a refusal says what to do', () => {
       /supports metad-peer\/5, but the peer offers metad-peer\/999: .*upgrade the older/,
     ],
     [426, { upgrade: 'websocket' }, /supports metad-peer\/5, but the peer offers websocket:/],
-    [426, { upgrade: 'metad-peer/4, metad-peer/3' }, /up to metad-peer\/4 .*: upgrade it to 0\.10\.0 first/],
+    [426, { upgrade: 'metad-peer/4, metad-peer/3' }, /up to metad-peer\/4 .*: upgrade it to 0\.11\.0 first/],
     [426, { upgrade: undefined }, /but the peer offers nothing:/],
     [400, { 'x-metad-node': undefined }, /x-metad-node/],
     [400, { 'x-metad-node': '0' }, /x-metad-node/],

@@ -5,7 +5,7 @@ import { isBoolean, isRecord, isRecords, isStrings, isTextOrNull, listOf, shapeO
 import { expectDocument, type ManageCalls, type ManageReadOptions } from '../manage-call.ts';
 import type { Page, PageOptions } from '../managed-records.ts';
 import { MetadError } from '../metad-error.ts';
-import { explainMissingRoute, unsupported } from '../releases.ts';
+import { unsupported } from '../releases.ts';
 import type { NotEnrolled } from './not-enrolled.ts';
 
 // Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
@@ -338,9 +338,7 @@ export class Audience {
       attemptTimeoutMs: waitMs + CHECK_MS,
       timeoutMs: options.timeoutMs ?? waitMs + 2 * CHECK_MS,
     };
-    const { document } = await this.#calls
-      .read(target, { ...options, ...limits })
-      .catch(explainMissingRoute('rollouts of a path'));
+    const { document } = await this.#calls.read(target, { ...options, ...limits });
     const rollout = expectDocument(document, isRollout, 'a rollout');
     // A node that ignored the parameter would pass hosts that were only sent the version.
     if (applied && rollout.counts.applied === undefined) throw unsupported('the option applied');

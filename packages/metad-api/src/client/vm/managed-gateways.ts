@@ -117,7 +117,7 @@ export interface GatewayStatus {
   readonly addresses: readonly string[];
   /** The fingerprint of the key that it last used: see `ManagedGatewayKey`. Null if `lastContactMs` is. */
   readonly key: string | null;
-  /** Its release, such as `0.10.0`. Untrusted text. */
+  /** Its release, such as `0.11.0`. Untrusted text. */
   readonly release: string | null;
   /** Whether its guard is in place. */
   readonly guard: boolean | null;

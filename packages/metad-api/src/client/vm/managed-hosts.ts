@@ -173,14 +173,6 @@ export interface HostListOptions extends PageOptions {
   readonly conditions?: boolean | undefined;
 }
 
-export interface ClientListOptions extends PageOptions {
-  /**
-   * If true, a node of release 0.10.0 also lists the clients that are identified by a MAC address instead of an IP
-   * address. Later releases always list them.
-   */
-  readonly macs?: boolean | undefined;
-}
-
 /** An address that has a mapping or rules, and no host. */
 export interface UnnamedClient extends Grant {
   readonly address: string;

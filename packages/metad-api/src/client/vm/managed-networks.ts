@@ -54,7 +54,5 @@ export const RANGES: Collection<ManagedRange, RangeListOptions> = {
 
 export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
   name: 'networks',
-  // Without `hold`, a node of release 0.10.0 leaves the setting `holdUnregistered` out of the list.
-  filtersOf: () => ({ hold: 'true' }),
   isItem: shapeOf<ManagedNetwork>({ name: isString }),
 };

@@ -22,7 +22,6 @@ export class ChangeFeed {
   #version: Version;
   #skipped: SkippedVersions;
   #isLive = true;
-  #knownLevel = 0;
 
   constructor(replica: Replica, limits: WindowLimits) {
     this.#replica = replica;
@@ -86,12 +85,6 @@ export class ChangeFeed {
       this.noteVersion(version);
       return readView(view, version);
     });
-  }
-
-  /** Whether the state has reached a feature level. A level never falls, so most calls need no read transaction. */
-  hasLevel(level: number): boolean {
-    if (this.#knownLevel < level) this.#knownLevel = this.read((view) => view.featureLevel());
-    return this.#knownLevel >= level;
   }
 
   noteVersion(version: Version): void {

@@ -119,7 +119,7 @@ const ACQUIRE = createRoute({
 export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
   const renew = batchRenewals(parts);
   const ifAllowed = async (c: PortContext, act: (name: string) => Promise<Result>) =>
-    respond(c, findLeaseProblem(c.get('path'), c.get('identity'), parts) ?? (await act(c.get('path'))));
+    respond(c, findLeaseProblem(c.get('path'), c.get('identity')) ?? (await act(c.get('path'))));
   for (const route of [LIST_ALL, LIST])
     addRoute(app, route, async (c) => respond(c, await list(c, c.req.valid('query'), parts)));
   addRoute(app, ACQUIRE, (c) =>

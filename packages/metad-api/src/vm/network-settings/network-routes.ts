@@ -50,7 +50,7 @@ const PAGE_QUERY = z.object({
   ...READ_QUERY,
   limit: wholeNumber({ min: 1, max: 1000 }, 'expected 1 to 1000 networks').optional(),
   cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the previous page').optional(),
-  // Clients of 0.10.0 send `hold=true`. Delete this parameter once 0.10.0 is not supported.
+  // Clients of 0.11.0 send `hold=true`. Delete this parameter once 0.11.0 is not supported.
   hold: SWITCH.describe('Has no effect'),
 });
 

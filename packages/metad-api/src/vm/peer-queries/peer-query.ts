@@ -54,8 +54,7 @@ export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' } | GatewayQuery>
 const COMPILED_QUERY = z.compile(QUERY);
 
 export function writeQuery(query: PeerQuery): string {
-  // Nodes of 0.10.0 omit the details of requests without `detailed`. Delete the field once 0.10.0 is not supported.
-  return JSON.stringify({ ...query, detailed: true });
+  return JSON.stringify(query);
 }
 
 /** Returns null if the query is malformed, or of an unknown kind. */

@@ -18,10 +18,7 @@ import type { Denial } from './client-record.ts';
 export const HANDOVER =
   "the client's address passed to another host, or its identity changed, while the request was open";
 
-/**
- * The reason for the 503 of `holdUnregistered`. The guest is told this one. Nodes of 0.10.0 compare this
- * text in peer queries, so it can change only once 0.10.0 is not supported.
- */
+/** The reason for the 503 of `holdUnregistered`. The guest is told this one. */
 export const HELD_GUEST =
   'no host had this address at the time, and its network holds unregistered guests back';
 

@@ -245,14 +245,3 @@ test('bad input is refused before it is proposed', async () => {
     'cannot depend',
   );
 });
-
-test('nothing about leases is proposed while the cluster may have members of the previous release', async () => {
-  const port = ManagePort.open(LEASES_LEVEL - 1);
-  const statuses = await Promise.all([
-    port.status('POST /v1/leases/l', { ttl: 1 }),
-    port.status('PUT /v1/leases/l?token=1'),
-    port.status('DELETE /v1/leases/l?token=1'),
-    port.status('PUT /v1/data/a', '1', { 'x-metad-if-lease': '1/l' }),
-  ]);
-  expect([statuses, port.node.replica.writes]).toEqual([[503, 503, 503, 503], []]);
-});

@@ -4,6 +4,7 @@ import { hostNode } from '../../support/host-calls.ts';
 /** Version 1 sets `/r/key`, and version 2 hides it. */
 async function nodeWithHidden() {
   const calls = hostNode();
+  calls.node.replica.allowHiding();
   await calls.must('PUT /v1/data', { r: { key: 'secret', 'key-2': 'other' } });
   await calls.must('PUT /v1/data/r/key/path', 'x');
   return calls;

@@ -20,6 +20,7 @@ async function pagesOf(port: ManagePort, target: string): Promise<Page[]> {
 
 test('pages of names have each name of the tree once, in the order of the leaves', async () => {
   const port = ManagePort.open();
+  port.node.replica.allowHiding();
   const name = fc.constantFrom('a', 'a-b', 'a0', 'b', 'ц', '\u{10ffff}', '\u{10ffff}a');
   const paths = fc.array(fc.array(name, { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 12 });
   const prefixes = fc.constantFrom('', 'a', 'a-', 'c');

@@ -1,10 +1,9 @@
 import type { Operations } from '@metad/kv-store';
-import { canonicalPath, LEASES_LEVEL, type LeaseId, type WriteLease } from '@metad/kv-store/internal';
+import { canonicalPath, type LeaseId, type WriteLease } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Identity } from '../../credentials/credential.ts';
 import { findLack } from '../../credentials/permission.ts';
-import { badRequest, type Checked, ok, type Problem, refuse, unavailable } from '../../http/problem.ts';
-import type { ManageParts } from '../base/common.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 
 const MAX_NAME_CHARACTERS = 256;
 
@@ -38,7 +37,6 @@ export const LEASE_HEADERS = {
 export function readWriteLease(
   { 'x-metad-if-lease': fence, 'x-metad-lease': owner }: z.output<z.ZodObject<typeof LEASE_HEADERS>>,
   { identity, operations }: { readonly identity: Identity; readonly operations: Operations },
-  parts: ManageParts,
 ): Checked<WriteLease | null> {
   const sent = owner ?? fence;
   const id = sent === undefined ? null : parseLeaseId(sent);
@@ -48,17 +46,11 @@ export function readWriteLease(
   const ownsValues = owner !== undefined;
   if (ownsValues && operations.some((one) => !('tree' in one) || one.tree !== 'data'))
     return refuse(badRequest('only data can belong to a lease; to fence this write, use X-Metad-If-Lease'));
-  const problem = findLeaseProblem(id.name, identity, parts);
+  const problem = findLeaseProblem(id.name, identity);
   return problem === null ? ok({ ...id, ownsValues }) : refuse(problem);
 }
 
-/** Returns the reason why the sender cannot acquire or use this lease now, or null. */
-export function findLeaseProblem(name: string, identity: Identity, { feed }: ManageParts): Problem | null {
-  if (!isLeaseName(name)) return BAD_LEASE_NAME;
-  const hasLeases = feed.hasLevel(LEASES_LEVEL);
-  return findLack(identity, { scopes: ['write'], path: name }) ?? (hasLeases ? null : NO_LEASES);
+/** Returns the reason why the sender cannot acquire or use this lease, or null. */
+export function findLeaseProblem(name: string, identity: Identity): Problem | null {
+  return isLeaseName(name) ? findLack(identity, { scopes: ['write'], path: name }) : BAD_LEASE_NAME;
 }
-
-const NO_LEASES = unavailable(
-  `leases need feature level ${LEASES_LEVEL}, which this node has not reached; finish the upgrade of all nodes`,
-);

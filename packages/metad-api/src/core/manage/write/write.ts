@@ -1,13 +1,6 @@
 import { hash } from 'node:crypto';
-import type { Operations } from '@metad/kv-store';
 import { type WriteCommand, writeOf } from '@metad/kv-store';
-import {
-  isIdempotencyKey,
-  isUndo,
-  ROOT,
-  STRICT_WRITES_LEVEL,
-  type StateView,
-} from '@metad/kv-store/internal';
+import { isIdempotencyKey, isUndo, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
@@ -139,7 +132,7 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
     : parts.feed.read((view) => authorizeWrite(view, plan, identity, sentKey, parts));
   if (admitted.type === 'problem') return admitted.problem;
   const { operations, idempotencyKey } = admitted.value;
-  const lease = readWriteLease(headers, { identity, operations }, parts);
+  const lease = readWriteLease(headers, { identity, operations });
   if (lease.type === 'problem') return lease.problem;
 
   // 3. Review hosts, mappings, rules and settings. A write of data needs no review.
@@ -155,26 +148,18 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   if (reviewed.type === 'problem') return reviewed.problem;
 
   // 4. Build one command, and replicate or preview it.
-  const isStrict = !isUndo(operations) && parts.feed.hasLevel(STRICT_WRITES_LEVEL);
-  const command = writeOf(
-    isStrict ? reviewed.value.operations : withoutListRemovals(reviewed.value.operations),
-    {
-      ...(isStrict && operations.some((one) => 'tree' in one && one.tree === 'data') && { isStrict }),
-      author: authorOf(request, headers['x-metad-author']),
-      idempotencyKey,
-      ...(lease.value && { lease: lease.value }),
-      preconditions: plan.preconditions ?? [],
-      // The state machine lets only an admin change hosts that may request identity tokens.
-      ...(isAdministrative(operations) && allows(identity, 'admin') && { isByAdmin: true }),
-    },
-  );
+  const isStrict = !isUndo(operations) && operations.some((one) => 'tree' in one && one.tree === 'data');
+  const command = writeOf(reviewed.value.operations, {
+    ...(isStrict && { isStrict }),
+    author: authorOf(request, headers['x-metad-author']),
+    idempotencyKey,
+    ...(lease.value && { lease: lease.value }),
+    preconditions: plan.preconditions ?? [],
+    // The state machine lets only an admin change hosts that may request identity tokens.
+    ...(isAdministrative(operations) && allows(identity, 'admin') && { isByAdmin: true }),
+  });
   const checked = { command, plan, request, review: reviewed.value.review, mayReadRules };
   return await (plan.isPreview ? (parts.preview?.(checked) ?? NOT_FOUND) : replicate(checked, parts));
-}
-
-/** While the cluster may have members of release 0.10.0, a list is merged by index, as they would do it. */
-function withoutListRemovals(operations: Operations): Operations {
-  return isUndo(operations) ? operations : operations.filter((one) => !('onlyLists' in one));
 }
 
 /** Refuses a rule or a mapping target with a suspect name that the data does not have. */

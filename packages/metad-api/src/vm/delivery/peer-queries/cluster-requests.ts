@@ -10,7 +10,6 @@ import {
 import { MAX_CLIENTS_PER_QUERY, type RequestQuery } from '../../peer-queries/peer-query.ts';
 import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../../request-log/client-record.ts';
 import type { Untracked } from '../../request-log/former-records.ts';
-import { HELD_GUEST } from '../../request-log/reasons.ts';
 import { ANY_GROUP } from '../../request-log/request-log.ts';
 import { type RequestPage, readRequestPage, type WireClaims } from './request-page.ts';
 
@@ -256,8 +255,7 @@ function addPage(
         // The page may have cut the reason before its remedy.
         reason: isKnownRefusal(notEnrolled) ? describeRefusal(notEnrolled) : reason,
         notEnrolled,
-        // Nodes of 0.10.0 send only the text. Delete the comparison once 0.10.0 is not supported.
-        isHeld: record.held?.includes(index) || reason === HELD_GUEST,
+        isHeld: record.held?.includes(index) ?? false,
         time: timeOf(ageMs),
         uncertaintyMs: now - askedAt,
         queriedAt: now,

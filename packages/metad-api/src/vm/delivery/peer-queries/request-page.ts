@@ -164,13 +164,11 @@ export function* writeRequestPage(query: RequestQuery, log: RequestLog, version:
   const page = new Page(log);
   const next = yield* fill(page, query, log);
   const { loss } = log;
-  const head: Omit<RequestPage, 'records'> & { exactPlaces: true } = {
+  const head: Omit<RequestPage, 'records'> = {
     version,
     loss: loss && { cause: loss.cause, version: loss.version, ageMs: log.now() - loss.time },
     overflows: log.overflows().map(([group, time]) => ({ group, ageMs: log.now() - time })),
     untracked: log.former.untracked,
-    // Nodes of 0.10.0 drop most places without this field. Delete it once 0.10.0 is not supported.
-    exactPlaces: true,
     next,
   };
   return `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}`;

@@ -1,11 +1,5 @@
 import type { ContentCommand } from '@metad/kv-store';
-import {
-  isAtOrBelow,
-  isMacClient,
-  networkNameOf,
-  type StateView,
-  TENANT_DATA_LEVEL,
-} from '@metad/kv-store/internal';
+import { isAtOrBelow, isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import {
   bootPathOf,
   CLIENT_MODE_SETTING,
@@ -41,12 +35,7 @@ export function isReviewed({ type }: { readonly type: string }): boolean {
  *
  * The view may be a little old, so nothing that protects data depends on these checks.
  */
-export function reviewHosts(view: StateView, sent: readonly ContentCommand[]): Checked<ReviewedWrite> {
-  // Nodes of 0.10.0 can't decode `takesData`, and don't need it.
-  const operations =
-    view.featureLevel() >= TENANT_DATA_LEVEL
-      ? sent
-      : sent.map((one) => ('takesData' in one ? { ...one, takesData: undefined } : one));
+export function reviewHosts(view: StateView, operations: readonly ContentCommand[]): Checked<ReviewedWrite> {
   const registry = view.registry();
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];

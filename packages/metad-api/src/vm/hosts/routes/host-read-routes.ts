@@ -85,7 +85,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
     "Include each host's `condition`: how the host record compares with the VMs that the gateways report",
   ),
 });
-// Clients of 0.10.0 send `macs=true`. Delete this parameter once 0.10.0 is not supported.
+// Clients of 0.11.0 send `macs=true`. Delete this parameter once 0.11.0 is not supported.
 const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('Has no effect') });
 type Filter = z.output<typeof HOST_QUERY> & Partial<z.output<typeof CLIENT_QUERY>>;
 

@@ -162,6 +162,7 @@ describe('pages', () => {
         fc.integer({ min: 1, max: 7 }),
         async (leaves, limit) => {
           const node = new TestNode();
+          node.replica.allowHiding();
           await node.write('PUT', '/v1/data', Object.fromEntries(leaves.map((path, i) => [path, String(i)])));
           const expected = node.replica.state.read((view) => view.leaves('data', '/'));
           const read = await pages(node, '/v1/data', limit);

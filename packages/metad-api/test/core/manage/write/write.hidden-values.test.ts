@@ -4,6 +4,7 @@ import { ManagePort } from '../../../support/manage-port.ts';
 
 test('"equals" fails for a hidden value', async () => {
   const port = ManagePort.open();
+  port.node.replica.allowHiding();
   await port.must('PUT /v1/data', { a: 'free', 'a/owner': 'x' });
   const batch = { if: [{ path: '/a', equals: 'free' }], do: [{ post: '/v1/data/a', value: 'mine' }] };
   expect(await port.status('POST /v1/batch', batch)).toBe(412);
@@ -11,6 +12,7 @@ test('"equals" fails for a hidden value', async () => {
 
 test('a page with hidden values does not get 304 after one of them has changed', async () => {
   const port = ManagePort.open();
+  port.node.replica.allowHiding();
   await port.must('PUT /v1/data', { a: 'old', 'a/b': 'x' });
   const { etag } = await port.must('GET /v1/data?hidden=true');
   await port.must('PUT /v1/data/a', 'new');
@@ -22,7 +24,7 @@ test('a page with hidden values does not get 304 after one of them has changed',
 });
 
 test('hidden=true lists the mappings of all clients that /v1/changes reports', async () => {
-  const port = ManagePort.open(9);
+  const port = ManagePort.open();
   const { next } = await port.get<ChangePage>('/v1/changes');
   await port.must('PUT /v1/mapping', { '10.0.0.9': { n: '/a' } });
   await port.must('PUT /v1/hosts/web', {

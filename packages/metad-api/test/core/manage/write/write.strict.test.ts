@@ -75,13 +75,6 @@ test('a credential needs the scope for a list that it empties', async () => {
   expect(await (await port.withScopes({ write: ['/own'] })).status('PUT /v1/data', { keys: [] })).toBe(403);
 });
 
-test('below feature level 10, a write has the effect that release 0.10.0 gives it', async () => {
-  const port = ManagePort.open(9);
-  await port.must('PUT /v1/data', { keys: ['ann', 'eve'], a: 'old' });
-  await port.must('PUT /v1/data', { keys: ['bob'], 'a/b': 'x' });
-  expect(await stored(port)).toEqual({ '/keys/0': 'bob', '/keys/1': 'eve', '/a': 'old', '/a/b': 'x' });
-});
-
 type Json = string | Json[] | { [name: string]: Json };
 type Values = Record<string, string>;
 

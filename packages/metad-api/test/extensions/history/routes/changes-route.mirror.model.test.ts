@@ -68,6 +68,7 @@ test.for(seeds(isLong ? 30 : 2).flatMap((seed) => ['data', 'mapping'].map((tree)
   'mirrors and conditions agree with reads of $tree (seed $seed)',
   async ({ tree, seed }) => {
     const port = ManagePort.open();
+    port.node.replica.allowHiding();
     const base = `/v1/${tree}${TOP}`;
     await port.must(`PUT ${base}/a`, '/0');
     const startMirrors = () => ['/', `${TOP}/a`].map((root) => ({ root, states: mirror(port, tree, root) }));

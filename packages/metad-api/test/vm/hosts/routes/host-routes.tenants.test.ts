@@ -1,4 +1,4 @@
-import { MIN_FEATURE_LEVEL, TENANT_DATA_LEVEL } from '@metad/kv-store/internal';
+import { TENANT_DATA_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
 import { hostNode } from '../../../support/host-calls.ts';
 
@@ -11,8 +11,8 @@ describe.each([
   const BELONGS = new RegExp(`the ${kind} "db" belongs to the tenant "red".*"takeData": true`);
   const LEFT = new RegExp(`${path} still has the data of a removed ${kind} of the tenant "red"`);
 
-  async function open(level = TENANT_DATA_LEVEL) {
-    const calls = hostNode({ level });
+  async function open() {
+    const calls = hostNode({ level: TENANT_DATA_LEVEL });
     await calls.must(PUT, { ...fields, tenant: 'red', data: { password: 'of red' } });
     return calls;
   }
@@ -78,14 +78,6 @@ describe.each([
       return await propose(command);
     });
     expect((await call(PUT, BLUE)).status).toBe(409);
-  });
-
-  test('needs no takeData below the feature level, and no command has it there', async () => {
-    const { node, must } = await open(MIN_FEATURE_LEVEL);
-    const propose = vi.spyOn(node.replica, 'propose');
-    await must(PUT, BLUE);
-    await must(PUT, { ...fields, tenant: 'green', takeData: true });
-    expect(JSON.stringify(propose.mock.calls)).not.toContain('takesData');
   });
 });
 

@@ -92,7 +92,7 @@ describe('a host', () => {
       ['PATCH /v1/hosts/web', { session: 'off' }],
     ] as const) {
       const etag = (await must('GET /v1/hosts/web')).headers.get('etag') ?? '';
-      await must('PUT /v1/hosts/other', { addresses: [], tenant: etag });
+      await must('PUT /v1/hosts/other', { addresses: [], tenant: etag, takeData: true });
       expect((await call('GET /v1/hosts/web', undefined, { 'if-none-match': etag })).status).toBe(304);
       await must('PATCH /v1/hosts/web', {}, { 'if-match': etag });
       await must(line, body);
@@ -268,6 +268,7 @@ describe('mappings of release 0.2.0', () => {
       refused,
     } = hostNode({ level: 2 });
     replica.encode = encodeOldCommand;
+    replica.allowHiding();
     await must('PUT /v1/data/nodes/web/cloud-init/meta-data/instance-id', 'web');
     const node = '/nodes/web';
     await must('PUT /v1/mapping', {
