@@ -21,6 +21,7 @@ import { LONG_RUN, skipFor } from '../../runner/skips.ts';
 // the real programs, on a hypervisor that has no network connection except to the nodes.
 
 const LEARNER = 4;
+const LEASE_TTL_MS = 20_000;
 /** The last VM is in a network that the cluster assigns, so the gateway needs its stored assignment to serve it. */
 const VMS = [
   { name: 'old', mac: '52:54:00:00:00:01', network: 'lan', bridge: 'br0', hasNewAgent: false },
@@ -52,7 +53,7 @@ async function startPreviousCluster(): Promise<string> {
   await cluster.listening(LEARNER);
   await waitUntil(async () => 'Ok' in (await cluster.addLearner(1, LEARNER)), 'the learner');
   await cluster.ready(LEARNER);
-  await waitUntil(async () => (await cluster.metrics(1)).Ok.feature_level === 9, 'feature level 9');
+  await waitUntil(async () => (await cluster.metrics(1)).Ok.feature_level === 10, 'feature level 10');
   return ca;
 }
 
@@ -84,18 +85,28 @@ async function startHypervisor(ca: string): Promise<Hypervisor> {
   return hypervisor;
 }
 
-test(`three voters, a learner and a gateway upgrade from ${PREVIOUS_RELEASE.version} under writes, and the agents follow`, {
+test(`three voters, a learner and a gateway upgrade from ${PREVIOUS_RELEASE.version} under writes and with a held lease, and the agents follow`, {
   ...skipFor(isLong || isShortPass ? (whyNoHypervisor() ?? whyNoPreviousRelease()) : LONG_RUN),
   timeout: 2 * GO_LIMIT_MS,
 }, async () => {
   const hypervisor = await startHypervisor(await startPreviousCluster());
   const stream = new WriteStream(cluster, 'upgrade', 4);
   onTestFinished(() => stream.stop());
+  const holder = cluster.client();
+  const lease = await holder.leases.acquire('/locks/upgrade', { ttlMs: LEASE_TTL_MS, holder: 'first' });
+  await holder.data.merge('/holder', 'first', { lease });
 
-  /** Waits until every agent has applied a new value, and until the stream has had further writes acknowledged. */
+  /**
+   * Writes a new value under the lease, which nobody else can acquire. Waits until every agent has applied the value, and
+   * until the stream has had further writes acknowledged.
+   */
   const expectProgress = async (value: string): Promise<void> => {
     const writes = stream.acknowledged.length + 10;
-    await cluster.client(cluster.runningIds).data.merge('/app', { value });
+    const rival = cluster.client(cluster.runningIds);
+    await rival.data.merge('/app', { value }, { ifLease: lease });
+    await expect(rival.leases.acquire(lease.name, { ttlMs: 1000, waitMs: 0 })).rejects.toMatchObject({
+      status: 409,
+    });
     for (const { name } of VMS) {
       const hasValue = `test "$(< /run/${name}/value)" = '${value}' || { tail /run/${name}/log /run/run.log; false; }`;
       await waitUntil(() => hypervisor.run(`${hasValue}; echo yes`), `"${value}" in the VM ${name}`);
@@ -123,6 +134,11 @@ test(`three voters, a learner and a gateway upgrade from ${PREVIOUS_RELEASE.vers
     await expectProgress(`after node ${id}`);
   }
 
+  const { deadline } = lease;
+  await waitUntil(() => lease.deadline > deadline, 'a renewal by the upgraded cluster');
+  expect(lease.signal.aborted).toBe(false);
+  expect(await holder.data.get('/holder')).toMatchObject({ value: 'first' });
+
   await hypervisor.stopService('run');
   await hypervisor.startService('run');
   await untilGatewayUsesAllNodes();
@@ -130,6 +146,8 @@ test(`three voters, a learner and a gateway upgrade from ${PREVIOUS_RELEASE.vers
   for (const { name, network } of VMS)
     await hypervisor.untilPort(`tap-${name}`, { state: 'served', host: name, network });
 
+  await lease.release();
+  expect(await holder.data.get('/holder')).toMatchObject({ found: false });
   await stream.stop();
   expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
   await expectNoFalseAlarm(cluster);
