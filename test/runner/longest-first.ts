@@ -1,8 +1,8 @@
 import { matchesGlob, relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { LONGEST, ROOT } from './parts.ts';
+import { ROOT, START_ORDER } from './parts.ts';
 
-/** Moves the files of `LONGEST` to the front of their project. In a new clone, Vitest would order them by their size. */
+/** Orders the files of each project by `START_ORDER`. In a new clone, Vitest would order them only by their size. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const projects = Map.groupBy(await super.sort(files), ({ project }) => project);
@@ -14,6 +14,6 @@ export class LongestFirst extends BaseSequencer {
 }
 
 function rankOf(file: string): number {
-  const index = LONGEST.findIndex((pattern) => matchesGlob(file, pattern));
-  return index === -1 ? LONGEST.length : index;
+  const index = START_ORDER.findIndex((pattern) => matchesGlob(file, pattern));
+  return index === -1 ? START_ORDER.length : index;
 }

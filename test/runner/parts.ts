@@ -90,16 +90,24 @@ const MAIN = [
 
 export const SHORT_PASS_FILES = find(...SHORT_PASS.files, ...SHORT_PASS.alone);
 
-/** The files that take a minute or more. They begin first, in this order, so that none runs alone at the end. */
-export const LONGEST = [
+/** Test files begin in this order, so that no long file runs alone at the end. */
+export const START_ORDER = [
+  // These take a minute or more.
   '**/rollout.model',
   '**/*.model',
   'test/integrations/{go,provider}',
   'test/console/flows',
   'test/simulation/node/{seeds,mutants/caught}',
+  'test/e2e/metadctl/transcript',
   'test/faults/{guests,kill-loop,waits,handovers/handovers,flips/flipped-rows}',
   'test/installation/{libraries,fresh-clone}',
   'test/e2e/setup/*',
+  // These often wait for timeouts.
+  'test/{faults,console}/**/*',
+  'test/e2e/{agent,damage,failures,gateway,learners,membership,operation,upgrades}/*',
+  // The short files of `metadctl` and `operators` remain for the end.
+  'test/e2e/!(metadctl)/*',
+  'test/!(e2e|operators)/**/*',
 ].map((pattern) => `${pattern}.test.ts`);
 
 /** The parts after `main`. `broad` has all else that needs no real node, and real nodes for each main path. */

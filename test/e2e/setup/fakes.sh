@@ -82,5 +82,6 @@ case $name in
   metad | metadctl)
     if grep -sqx "$OLD_VERSION" /etc/metad.release; then NODE=$OLD_RELEASE/node_modules/.bin/node SOURCE=$OLD_RELEASE
     elif [ "$name" = metadctl ]; then crash=(--import "$SOURCE/test/e2e/setup/crash.mjs"); fi
-    exec "$NODE" "${crash[@]}" "$SOURCE/packages/cluster-api/bin/$name.js" "$@" ;;
+    # The flag makes a start cheaper, as in harness/script-process.ts.
+    exec "$NODE" --min-semi-space-size=16 "${crash[@]}" "$SOURCE/packages/cluster-api/bin/$name.js" "$@" ;;
 esac
