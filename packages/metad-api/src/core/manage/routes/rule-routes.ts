@@ -96,7 +96,9 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
         setRules(c.req.valid('json'), parts.settings, new StepMeter(), network.value),
       );
       if (operation.type === 'problem') return respond(c, operation.problem);
-      const unlisted = findUnlistedClient(operation.value, namedClients(network.value, hosts));
+      // Unlike in a read, an empty parameter lists no client, because it may come from an empty variable.
+      const listed = hosts === undefined ? null : (namedClients(network.value, hosts) ?? new Set<string>());
+      const unlisted = findUnlistedClient(operation.value, listed);
       if (unlisted !== null) return respond(c, unlisted);
       const plan = planOf(operation.value, c.req.valid('header'));
       return plan.type === 'ok' ? write(c, plan.value, parts) : respond(c, plan.problem);

@@ -87,8 +87,9 @@ test.each(['PUT', 'POST'])(
   async (method) => {
     const node = new TestNode();
     await node.write(method, '/v1/rule?hosts=10.1.0.1,0::1,10.1.0.9', { '10.1.0.1': RULES, '::1': RULES });
-    await node.write(method, '/v1/rule?hosts=', { '10.1.0.2': RULES });
+    await node.write(method, '/v1/rule', { '10.1.0.2': RULES });
     await node.write(method, '/v1/rule?hosts=10.1.0.1&network=red', { '10.1.0.1@red': RULES });
+    expect((await node.manage(method, '/v1/rule?hosts=', { '10.1.0.2': [] })).status).toBe(400);
     for (const hosts of ['10.1.0.1', '10.1.0.1,10.1.0.3@red', '10.1.0.1,web-3']) {
       const refused = await node.manage(method, `/v1/rule?hosts=${hosts}`, {
         '10.1.0.1': [],
