@@ -191,7 +191,9 @@ function describePlan({ parts }: Plan, changes: readonly Difference[], flags: Ap
 function describeResults(results: readonly WriteResult[], hasTriedToWrite: boolean): string {
   const [first, last] = [results[0], results.at(-1)];
   if (first === undefined || last === undefined)
-    return hasTriedToWrite ? 'Somebody else has made these changes meanwhile.' : '';
+    return hasTriedToWrite
+      ? 'These changes have been made meanwhile, by somebody else or by an earlier attempt.'
+      : '';
   if (first === last) return `Done. ${undoAdvice(first)}`;
   return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. To reverse them, run metadctl undo for each write, newest first.`;
 }
