@@ -213,7 +213,7 @@ const LOAD: readonly Row[] = [
   ['connections to each of the other ports', count(CONNECTIONS, 'MAX_ADMIN_CONNECTIONS'), '429 or 503'],
   [
     'long polls of `/v1/changes`',
-    count('metad-api/extensions/history/history-waits', 'MAX_WAITS'),
+    `${count('metad-api/extensions/history/history-waits', 'MAX_WAITS')}, about half of them from one address`,
     '429 or 503',
   ],
   ['writes in flight', setting('max_inflight_proposals'), '503'],
