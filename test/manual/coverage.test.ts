@@ -48,7 +48,7 @@ test.for([
   {
     kind: 'cause of a refused enrollment',
     page: 'docs/operations/enrollment',
-    names: namesIn(`${API}/client/not-enrolled.ts`, /^ {2}(\w+): \(/gm),
+    names: namesIn(`${API}/client/vm/not-enrolled.ts`, /^ {2}(\w+): \(/gm),
     sample: 'noUuid',
   },
   {

@@ -223,7 +223,7 @@ export function releaseWithLevel(level: number): OtherRelease {
     if (!LEVEL.test(text)) throw new Error(`${LEVEL_FILE} does not define MAX_FEATURE_LEVEL`);
     const changed = text.replace(LEVEL, `export const MAX_FEATURE_LEVEL = ${level};`);
     const args = ['--input-type=module', '--eval', BUILD, join(other, 'dist'), LEVEL_FILE, changed];
-    execFileSync(process.execPath, args, { cwd: own });
+    execFileSync(process.execPath, args, { cwd: ROOT });
   } catch (error) {
     dispose();
     throw error;
@@ -233,7 +233,7 @@ export function releaseWithLevel(level: number): OtherRelease {
 
 /** Bundles the programs into a folder, with another text for one source file. */
 const BUILD = `
-  import { bundlePrograms } from './bundle.mjs';
+  import { bundlePrograms } from './release/bundle.mjs';
   const [dir, id, text] = process.argv.slice(1);
   await bundlePrograms(dir, false, [{ name: 'other-text', load: { filter: { id }, handler: () => text } }]);
 `;
