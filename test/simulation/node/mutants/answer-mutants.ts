@@ -45,7 +45,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: 'barriers.confirm(id, index, store.state.applied.index + Number(this.isApplyingLarge))',
       },
     ],
-    seed: 14,
+    seed: 4,
   },
   {
     name: 'serves-before-catching-up',
@@ -82,6 +82,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
           this.#settle([large], [{ type: 'applied', version: this.#options.store.state.version + 1 }]);`,
       },
     ],
+    seed: 5,
   },
   {
     name: 'answer-before-readers-know',
@@ -99,6 +100,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A write is done when any entry is applied at its index.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.logId.term === entry.term ?', to: 'true ?' }],
+    seed: 6,
   },
   {
     name: 'answer-at-joint-membership',
@@ -133,13 +135,13 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: 'const stopped = superseded();',
       },
     ],
-    seed: 8,
+    seed: 4,
   },
   {
     name: 'refusal-after-snapshot',
     story: 'A write whose entry has arrived inside a snapshot is refused.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(SKIPPED));', to: 'pending.resolve(superseded());' }],
-    seed: 11,
+    seed: 268,
   },
 ];

@@ -81,13 +81,14 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: 'if (ready.snapshot !== null) throw diskFull; this.#outgoing.send(ready.messages);',
       },
     ],
+    seed: 3,
   },
   {
     name: 'snapshot-skips-fsync',
     story: 'A snapshot arrives during an fsync, and the turn is finished without waiting for the disk.',
     file: 'consensus/driver.ts',
     edits: [{ from: 'this.#options.store.log.syncNow();', to: '' }],
-    seed: 11,
+    seed: 116,
   },
   {
     name: 'old-fsync-finishes-new-turn',
@@ -99,14 +100,14 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: '() => resume(() => this.#finish(this.#turn ?? turn)),',
       },
     ],
-    seed: 51,
+    seed: 166,
   },
   {
     name: 'snapshot-within-turn',
     story: 'A snapshot is stepped while a Ready is out, so its file is dropped before it is installed.',
     file: 'consensus/node.ts',
     edits: [{ from: 'this.#driver.complete() && ', to: '' }],
-    seed: 11,
+    seed: 354,
   },
   {
     name: 'apply-before-fsync',
@@ -125,7 +126,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: 'turn.applied = ready.committed.length;',
       },
     ],
-    seed: 62,
+    seed: 22,
   },
   {
     name: 'apply-beside-large-entry',

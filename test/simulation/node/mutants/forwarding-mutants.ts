@@ -18,6 +18,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
         to: "if (!mayRetry(outcome) && outcome.type !== 'unknown') return outcome;",
       },
     ],
+    seed: 5,
   },
   {
     name: 'ticket-taken-twice',
@@ -31,6 +32,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
     story: 'The leader forgets a ticket when a later one arrives.',
     file: 'calls/used-tickets.ts',
     edits: [{ from: 'if (earlier >= sender.oldest) break;', to: 'if (earlier >= serial) break;' }],
+    seed: 6,
   },
   {
     name: 'ticket-of-any-term',
@@ -43,7 +45,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
           call = { ...call, ticket };`,
       },
     ],
-    seed: 13,
+    seed: 3,
   },
   {
     name: 'refusal-of-one-copy',
@@ -52,7 +54,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
     edits: [
       { from: 'isDefinite = holdsForAllCopies(answer);', to: "isDefinite = answer.type !== 'unknown';" },
     ],
-    seed: 3,
+    seed: 4,
   },
   {
     name: 'resent-before-new-term-applied',
@@ -65,14 +67,14 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
           if (write.isOpen()) answer = await send();`,
       },
     ],
-    seed: 6,
+    seed: 4,
   },
   {
     name: 'resent-after-snapshot',
     story: 'A write counts as lost, although a snapshot may have hidden its entry.',
     file: 'consensus/forwarded-writes.ts',
     edits: [{ from: ' && !write.mayBeSkipped) write.end(lost);', to: ') write.end(lost);' }],
-    seed: 39,
+    seed: 4,
   },
   {
     name: 'same-tags-after-restart',

@@ -7,13 +7,14 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'A damaged leader and its unconfirmed copy outvote the only intact voter.',
     file: 'integrity/verdict.ts',
     edits: [{ from: ' && (report.copyOf === null || report.copyOf === against)', to: '' }],
-    seed: 15,
+    seed: 10,
   },
   {
     name: 'note-after-install',
     story: 'An unconfirmed copy is noted after it is installed. A crash in between makes a witness of it.',
     file: 'integrity/data-checks.ts',
     edits: [{ from: '!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile)', to: 'false' }],
+    seed: 3,
   },
   {
     name: 'note-names-next-source',
@@ -21,7 +22,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
       'A copy of one node is noted as a copy of the next before that is installed. After a crash it testifies against the wrong node.',
     file: 'integrity/data-checks.ts',
     edits: [{ from: 'before === null || before === from', to: 'true' }],
-    seed: 27,
+    seed: 17,
   },
   {
     name: 'dispute-confirms-snapshot',
@@ -37,7 +38,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'Applying goes on before the thread has begun to read, so the nodes hash different versions.',
     file: 'integrity/comparisons.ts',
     edits: [{ from: 'return pinned;', to: 'return Promise.resolve();' }],
-    seed: 16,
+    seed: 5,
   },
   {
     name: 'missed-comparison-awaited',
@@ -45,7 +46,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
       'A node says nothing about a comparison that it has skipped. The next one waits for it, and so does a snapshot.',
     file: 'integrity/comparisons.ts',
     edits: [{ from: 'this.#reportIfMissed();', to: '' }],
-    seed: 187,
+    seed: 67,
   },
   {
     name: 'repair-bypasses-log',
@@ -68,21 +69,21 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'A node whose state is set aside goes on passing read barriers.',
     file: 'consensus/node.ts',
     edits: [{ from: 'findOutage(this.state)', to: 'findOutage({ ...this.state, damage: null })' }],
-    seed: 45,
+    seed: 88,
   },
   {
     name: 'suspended-node-leads',
     story: 'A node whose state is set aside keeps the leadership, or campaigns.',
     file: 'consensus/node.ts',
     edits: [{ from: 'this.#raft.declineLeadership(true);', to: '' }],
-    seed: 7,
+    seed: 10,
   },
   {
     name: 'hand-over-is-leadership',
     story: 'A node that leads only to hand over its log acts on the rows of its placeholder.',
     file: 'consensus/node.ts',
     edits: [{ from: "this.#storage.isSuspended && position.role === 'leader'", to: 'false' }],
-    seed: 24,
+    seed: 49,
   },
   {
     name: 'drift-ignored',
@@ -107,6 +108,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     file: 'integrity/data-checks.ts',
     edits: [{ from: 'if (store.damage !== null) this.repair.request();', to: '' }],
     scenario: 'a damaged node gets a snapshot right after a partition',
+    seed: 4,
   },
   {
     name: 'renewal-only-in-memory',
@@ -121,13 +123,13 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'A repair makes no new version, so guests keep the wrong values that they have read.',
     file: 'integrity/data-checks.ts',
     edits: [{ from: 'frame.atLeast)) this.#renewal.noteDamaged(from)', to: 'frame.atLeast)) null' }],
-    seed: 7,
+    seed: 5,
   },
   {
     name: 'repair-asked-once',
     story: 'A node asks for its repair only once, so a lost request leaves it without a state.',
     file: 'integrity/repair.ts',
     edits: [{ from: 'tasks.every(ASK_INTERVAL_MS, () => this.#ask(objection))', to: 'null' }],
-    seed: 7,
+    seed: 5,
   },
 ];
