@@ -41,12 +41,15 @@ const CLUSTER_API = [
 
 export const VM_BOUNDARY: Rule = {
   name: 'the core imports no feature for VMs',
-  breaches: (files) =>
-    CHAIN.flatMap((name) => sourcesIn(files, name))
+  breaches(files) {
+    const names = vmNamesOfClient(files);
+    return CHAIN.flatMap((name) => sourcesIn(files, name))
+      .filter(({ path }) => !isInVm(path) && !path.startsWith(CLIENT))
       .filter(
-        (file) => !isInVm(file.path) && !file.path.startsWith(CLIENT) && (importsVm(file) || readsVm(file)),
+        (file) => importsVm(file) || readsVm(file) || namesFromClient(file).some((name) => names.has(name)),
       )
-      .map(({ path }) => path),
+      .map(({ path }) => path);
+  },
   exceptions: [...KV_STORE, ...METAD_API, ...CLUSTER_API].map((path) => `packages/${path}`),
   refuses: [
     ...eachAt(
@@ -59,6 +62,12 @@ export const VM_BOUNDARY: Rule = {
     ),
     // Otherwise the core could import such a name through `/internal`.
     { 'packages/kv-store/src/internal.ts': "export * from './vm/commands/one.ts';" },
+    {
+      [`${CLIENT}vm/one.ts`]: 'export interface Rollout {}',
+      'packages/cluster-api/src/node/one.ts':
+        "import { MetadError, type Rollout } from '@metad/metad-api/client';",
+    },
+    { 'packages/cluster-api/src/node/one.ts': 'const host = view.registry().host(name);' },
   ],
 };
 
@@ -72,6 +81,17 @@ function importsVm(file: File): boolean {
 }
 
 /** A `StateView` hands out the readers of `vm` without an import. */
-function readsVm({ path, text }: File): boolean {
-  return path.startsWith('packages/metad-api/') && /\.(?:registry|effects|grants)\(\)/.test(text);
+function readsVm({ text }: File): boolean {
+  return /\.(?:registry|effects|grants)\(\)/.test(text);
+}
+
+/** The client has a single entry, so only the names show whether an import is of a feature for VMs. */
+function vmNamesOfClient(files: readonly File[]): Set<string> {
+  const texts = files.filter(({ path }) => path.startsWith(`${CLIENT}vm/`)).map(({ text }) => text);
+  return new Set(texts.join('\n').match(/(?<=^export \w+ )\w+/gm));
+}
+
+function namesFromClient({ text }: File): string[] {
+  const lists = text.match(/\{[^{}]*(?=\} from '[^']*\/client(?:\/index\.ts)?')/g) ?? [];
+  return lists.join().match(/\w+/g) ?? [];
 }
