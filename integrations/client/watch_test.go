@@ -89,7 +89,7 @@ func TestRefusesAnswersThatAreNoState(t *testing.T) {
 		"404, but the body":   answering(404, `{"message":"not found"}`, contentType, json),
 		"200, but the body":   answering(200, `{"version":1,"stale":false,"value":null}`, contentType, json),
 		"objects of strings":  answering(200, `{"version":1,"stale":false,"value":{"a":1}}`, contentType, json),
-		"before 0.10.0":       answering(200, `"a"`, "X-Metad-Version", "1"),
+		"before 0.11.0":       answering(200, `"a"`, "X-Metad-Version", "1"),
 		"upgrade the cluster": answering(404, `{"version":1,"stale":false,"value":null}`, contentType, json),
 		"unknown access":      answering(404, `{"version":1,"stale":false,"access":"new","value":null}`, contentType, json),
 		`503: "a\nb"`:         answering(503, "a\nb\n"),
