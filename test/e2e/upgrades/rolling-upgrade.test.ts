@@ -299,7 +299,8 @@ test(
     await needSnapshot(3);
     await writeEveryKind('after-snapshot', [3, 2]);
 
-    await replace(3, METAD);
+    // One node holds the feature level, so that the whole cluster can be rolled back.
+    await replace(3, METAD, '--max_feature_level', '10');
     await served();
     await restoreAndBackUp(folder);
     await stream.stop();
@@ -309,13 +310,14 @@ test(
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
     await expectNoFalseAlarm(cluster);
 
-    // Both releases have the same feature level, so the whole cluster can be rolled back.
+    expect((await cluster.metrics(1)).Ok.feature_level).toBe(10);
     for (const id of [1, 2, 3]) await replace(id, old);
     await writeEveryKind('all-back', [1, 2]);
     expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
 
     for (const id of [1, 2, 3]) await replace(id, METAD);
-    expect((await cluster.metrics(1)).Ok.feature_level).toBe(10);
+    await untilHighestLevel(cluster);
+    expect((await cluster.metrics(1)).Ok.feature_level).toBe(11);
     await writeEveryKind('again', [1, 2]);
     expect(findLoss(stream.writes, (await agreedState(cluster)).content)).toEqual([]);
     await expectNoFalseAlarm(cluster);

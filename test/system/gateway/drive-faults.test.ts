@@ -130,7 +130,7 @@ beforeAll(async () => {
   await network.route(LEARNER, port, ports.cluster);
   for (const id of cluster.ids) cluster.install(id, buildPreviousRelease().metad);
   await cluster.start(VOTER);
-  await waitUntil(async () => (await cluster.metrics(VOTER)).Ok.feature_level === 10, 'feature level 10');
+  await waitUntil(async () => (await cluster.metrics(VOTER)).Ok.feature_level >= 10, 'feature level 10');
   await joinLearner();
   await setProfiles('first');
   await setNetworks();

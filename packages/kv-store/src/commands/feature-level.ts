@@ -129,7 +129,7 @@ export const MIN_FEATURE_LEVEL = 10;
  * The highest level that this release supports. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a code and a layout: see command-table.ts. Tests replace this value.
  */
-export const MAX_FEATURE_LEVEL = 10;
+export const MAX_FEATURE_LEVEL = 11;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

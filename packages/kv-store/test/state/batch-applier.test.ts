@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type ContentCommand, writeOf } from '../../src/commands/command.ts';
 import { encodeCommand } from '../../src/commands/command-codec.ts';
-import { MAX_FEATURE_LEVEL } from '../../src/commands/feature-level.ts';
+import { STANDALONE_LEVEL } from '../../src/commands/feature-level.ts';
 import type { StateMachine } from '../../src/state/state-machine.ts';
 import { applyCommands, entry, openBoth, put } from '../support/fixtures.ts';
 
@@ -15,7 +15,7 @@ test('the first write to a state without a cluster raises the level, and is appl
   const { results } = applyNewWrite(state, { type: 'putHost', name: 'a', creates: true, takesOver: false });
   expect(results).toEqual([{ type: 'applied', version: 1 }]);
   expect(reader.read((view) => [view.featureLevel(), view.registry().host('a')])).toEqual([
-    MAX_FEATURE_LEVEL,
+    STANDALONE_LEVEL,
     expect.objectContaining({ addresses: [] }),
   ]);
 });
