@@ -1,5 +1,6 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { ALL_ROWS, Lookups } from '../apply/checksums/lookups.ts';
 import { verifyRow } from '../apply/checksums/row-checksums.ts';
 import { prepareRulesLookup } from '../apply/checksums/rules-lookup.ts';
 import { type ErasableVersions, findErasable } from '../apply/erase.ts';
@@ -67,6 +68,7 @@ export class StateView {
   readonly #db: Database.Database;
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #isInTransaction: () => boolean;
+  readonly #trees: { [tree in TreeName]?: ReturnType<typeof prepareTree> } = {};
   #additions: ReturnType<typeof prepareAdditions> | null = null;
   #registry: RegistryView | null = null;
   #versions: VersionRows | null = null;
@@ -109,7 +111,7 @@ export class StateView {
 
   /** The value of the path itself, hidden or not; undefined if it has none. */
   value(tree: TreeName, path: string): string | undefined {
-    return this.#open().trees[tree].value.get(path);
+    return this.#tree(tree).value.get({ key: path });
   }
 
   /**
@@ -117,18 +119,17 @@ export class StateView {
    * @internal
    */
   isHidden(tree: TreeName, path: string): boolean {
-    return this.#open().trees[tree].hidden.get(path) === 1;
+    return this.#tree(tree).hidden.get(path) === 1;
   }
 
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
-    const { from, to } = rangeBelow(path);
-    return this.#leavesOf(this.#open().trees[tree].leaves.all(path, from, to));
+    return this.leavesPage(tree, path, { after: null, limit: ALL_ROWS });
   }
 
   /** The first `limit` values after the path `after` (null = from the start), in byte order. Includes hidden values. */
   values(tree: TreeName, page: { readonly after: string | null; readonly limit: number }): Leaf[] {
-    return this.#open().trees[tree].values.all(page.after ?? '', page.limit);
+    return this.#tree(tree).values.all(page.after ?? '', page.limit);
   }
 
   /**
@@ -137,7 +138,7 @@ export class StateView {
    * @internal
    */
   eachValue(tree: TreeName, after = ''): Iterable<Leaf> {
-    return this.#open().trees[tree].values.iterate(after, Number.MAX_SAFE_INTEGER);
+    return this.#tree(tree).values.iterate(after, Number.MAX_SAFE_INTEGER);
   }
 
   /**
@@ -149,14 +150,16 @@ export class StateView {
     path: string,
     page: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
-    const { leaf, firstPage, nextPage } = this.#open().trees[tree];
-    // A patch requests each changed leaf in this way, and a lookup costs less than a range query.
-    const own = page.after === null && page.limit === 1 ? leaf.get(path) : undefined;
-    if (own !== undefined) return this.#leavesOf([own]);
+    const { leaf, firstPage, nextPage } = this.#tree(tree);
+    const { after, limit } = page;
     const { from, to } = rangeBelow(path);
-    if (page.after === null) return this.#leavesOf(firstPage.all(path, from, to, page.limit));
-    const isWithin = page.after !== path && isAtOrBelow(page.after, path);
-    return this.#leavesOf(nextPage.all(isWithin ? page.after : from, to, page.limit));
+    if (after !== null) {
+      const isWithin = after !== path && isAtOrBelow(after, path);
+      return this.#leavesOf(nextPage({ from: isWithin ? `${after}\0` : from, to, limit }));
+    }
+    const rows = firstPage({ key: path, from, to, limit });
+    // `firstPage` does not verify that the path itself has no value, which matters only if nothing is below it.
+    return this.#leavesOf(rows.length > 0 ? rows : leaf.all({ key: path }));
   }
 
   /** Verifies the rows here, because the view would pass a second copy of each row to JavaScript. */
@@ -308,7 +311,7 @@ export class StateView {
 
   /** The number of values, including hidden ones. Reads every row. */
   count(tree: TreeName): number {
-    return this.#open().trees[tree].count.get() ?? 0;
+    return this.#tree(tree).count.get() ?? 0;
   }
 
   /** The rules of a client. An empty list is a rule set too; undefined means that the client has none. */
@@ -324,12 +327,12 @@ export class StateView {
 
   /** A setting that all nodes share; undefined if it is not set. */
   setting(name: string): string | undefined {
-    return this.#openAdditions().setting.get(name);
+    return this.#openAdditions().setting.get({ key: name });
   }
 
   /** All settings whose names start with `prefix`, in byte order. */
   settings(prefix: string): Setting[] {
-    return this.#openAdditions().settings.all(prefix, `${prefix}\u{10ffff}`);
+    return this.#openAdditions().settings({ from: prefix, to: `${prefix}\u{10ffff}`, limit: ALL_ROWS });
   }
 
   /**
@@ -358,6 +361,13 @@ export class StateView {
   #open(): ReturnType<typeof prepareStatements> {
     assert(this.#isInTransaction(), 'a state view must be used inside its transaction');
     return this.#statements;
+  }
+
+  /** The statements are prepared at their first use, because a cursor has a new connection, and often reads one tree. */
+  #tree(tree: TreeName): ReturnType<typeof prepareTree> {
+    this.#open();
+    this.#trees[tree] ??= prepareTree(this.#db, tree);
+    return this.#trees[tree];
   }
 
   /**
@@ -399,7 +409,6 @@ function prepareStatements(db: Database.Database) {
       `SELECT applied_term AS term, applied_leader AS leader, applied_index AS "index", version,
          lower(hex(digest)) AS digest, feature_level AS featureLevel, history_start AS historyStart FROM state`,
     ),
-    trees: { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') },
     rules: prepareRulesLookup(db),
     allRules: db
       .prepare<[], [host: string, rules: string]>('SELECT host, rules FROM rules ORDER BY host')
@@ -413,6 +422,7 @@ function prepareStatements(db: Database.Database) {
 }
 
 function prepareAdditions(db: Database.Database) {
+  const settings = new Lookups(db, 'settings');
   return {
     history: db
       .prepare<[before: number, limit: number], HistoryRow>(
@@ -432,36 +442,23 @@ function prepareAdditions(db: Database.Database) {
     request: db.prepare<[key: string], { author: string | null }>(
       'SELECT author FROM requests LEFT JOIN history USING (version, time) WHERE key = ?',
     ),
-    setting: db.prepare<[name: string], string>('SELECT value FROM settings WHERE name = ?').pluck(),
-    settings: db
-      .prepare<[from: string, to: string], Setting>(
-        'SELECT name, value FROM settings WHERE name >= ? AND name < ? ORDER BY name',
-      )
-      .raw(),
+    setting: settings.one<string>('SELECT value FROM settings WHERE').pluck(),
+    settings: settings.range<Setting>('SELECT name, value FROM settings WHERE'),
   };
 }
 
 function prepareTree(db: Database.Database, table: TreeName) {
+  const lookups = new Lookups(db, table);
   // The subquery verifies a hidden row, because damage could have hidden it.
   const shown = `SELECT * FROM main.${table} AS stored
-    WHERE (hidden = 0 OR (SELECT hidden FROM ${table} WHERE path = stored.path) = 0)`;
-  // A value that has rows below it is hidden, so only one of the two parts has rows.
-  const leaves = `${shown} AND path = ? UNION ALL ${shown} AND path >= ? AND path < ? ORDER BY path`;
+    WHERE (hidden IS NOT 1 OR (SELECT hidden FROM ${table} WHERE path = stored.path) IS NOT 1) AND`;
   return {
-    value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
-    leaf: db.prepare<[path: string], TreeRow>(`${shown} AND path = ?`).raw(),
-    leaves: db.prepare<[path: string, from: string, to: string], TreeRow>(leaves).raw(),
+    value: lookups.one<string>(`SELECT value FROM ${table} WHERE`).pluck(),
+    leaf: lookups.one<TreeRow>(shown).raw(),
     hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
-    firstPage: db
-      .prepare<[path: string, from: string, to: string, limit: number], TreeRow>(
-        `${leaves} LIMIT ${LIMIT_PARAMETER}`,
-      )
-      .raw(),
-    nextPage: db
-      .prepare<[after: string, to: string, limit: number], TreeRow>(
-        `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
-      )
-      .raw(),
+    // A value that has rows below it is hidden, so a page has either the row of `key` or those of the range.
+    firstPage: lookups.range<TreeRow>(shown, { withKey: true }),
+    nextPage: lookups.range<TreeRow>(shown),
     count: db.prepare<[], number>(`SELECT count(*) FROM main.${table}`).pluck(),
     values: db
       .prepare<[after: string, limit: number], Leaf>(

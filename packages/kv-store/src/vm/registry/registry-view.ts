@@ -1,4 +1,5 @@
 import type Database from 'better-sqlite3';
+import { ALL_ROWS, follows, Lookups } from '../../apply/checksums/lookups.ts';
 import { type Grant, targetsOf } from '../../commands/grant.ts';
 import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
 import type { Version } from '../../commands/version.ts';
@@ -89,7 +90,7 @@ export function indexName(key: string, host: string): string {
 /**
  * Reads the table `registry`: hosts, address ranges and networks. Every lookup uses the primary key. For ranges of
  * names: `NAME\0` is the first name after NAME, U+10FFFF is the last character, and `0` follows `/`. Must run inside a
- * transaction.
+ * transaction. A query that decides what a guest sees must come from `Lookups`.
  */
 export class RegistryView {
   readonly #statements: ReturnType<typeof prepareStatements>;
@@ -101,13 +102,13 @@ export class RegistryView {
   }
 
   row(kind: RowKind, name: string): RecordRow | undefined {
-    return this.#statements.row.get(kind, name);
+    return this.#statements.row.get({ kind, key: name });
   }
 
   /** A page of the names of one kind, in byte order. */
   names(kind: RowKind, { prefix = '', after, limit }: RecordPage): string[] {
-    const from = after === undefined ? prefix : `${after}\0`;
-    return this.#statements.names.all(kind, prefix, from, `${prefix}\u{10ffff}`, limit);
+    const from = after === undefined || follows(prefix, after) ? prefix : `${after}\0`;
+    return this.#statements.names({ kind, from, to: `${prefix}\u{10ffff}`, limit }).map(([name]) => name);
   }
 
   /** Counts the names of a page without reading them. `last` is null if there are none. */
@@ -181,10 +182,10 @@ export class RegistryView {
     return this.#parsed('profile', name);
   }
 
-  /** The profiles of the host that has this address. This must be fast, because it runs for uncached reads by guests. */
+  /** The profiles of the host that has this address. */
   profilesOf(client: string): readonly string[] | undefined {
-    const text = this.#statements.profilesOf.get(client);
-    return text == null ? undefined : JSON.parse(text);
+    const name = this.binding(client)?.host;
+    return name === undefined ? undefined : this.host(name)?.profiles;
   }
 
   range(name: string): Grant | undefined {
@@ -199,13 +200,13 @@ export class RegistryView {
   /** The boot files that belong directly to a host or a profile, without their content. */
   files(owner: string): { readonly name: string; readonly version: Version }[] {
     const { files, unverifiedFiles } = this.#statements;
-    const range = [`${owner}/`, `${owner}0`] as const;
+    const range = { kind: 'file', from: `${owner}/`, to: `${owner}0`, limit: ALL_ROWS };
     // A row's checksum covers its content, which is too large to read again for each host of a profile.
     const isShared = profileNameOf(owner) !== null;
-    const rows = (isShared ? unverifiedFiles : files).all(...range);
+    const rows = (isShared ? unverifiedFiles : files)(range);
     if (isShared && this.#verifiedFiles.get(owner) !== rows.join()) {
       if (this.#verifiedFiles.size >= MAX_VERIFIED_PROFILES) this.#verifiedFiles.clear();
-      this.#verifiedFiles.set(owner, files.all(...range).join());
+      this.#verifiedFiles.set(owner, files(range).join());
     }
     return rows.map(([name, version]) => ({ name: name.slice(owner.length + 1), version }));
   }
@@ -258,7 +259,7 @@ export class RegistryView {
       if (key === undefined || target === undefined) continue;
       // A key may lead to several paths (layers), of which the last one wins.
       for (const layer of targetsOf(target).toReversed()) {
-        const found = leaf.get(canonicalPath(layer + whole.slice(key.length)));
+        const found = leaf.get({ key: canonicalPath(layer + whole.slice(key.length)) });
         if (found !== undefined) return found;
       }
     }
@@ -266,7 +267,7 @@ export class RegistryView {
   }
 
   #parsed<T>(kind: RowKind, name: string): T | undefined {
-    const value = this.#statements.value.get(kind, name);
+    const value = this.#statements.value.get({ kind, key: name });
     return value === undefined ? undefined : JSON.parse(value);
   }
 }
@@ -285,26 +286,15 @@ export function mapsSeed(mapping: Grant['mapping']): boolean {
 }
 
 function prepareStatements(db: Database.Database) {
+  const lookups = new Lookups(db, 'registry');
   const filesIn = (table: string) =>
-    db
-      .prepare<[from: string, to: string], [name: string, version: Version]>(
-        `SELECT name, version FROM ${table} WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name`,
-      )
-      .raw();
+    lookups.range<[name: string, version: Version]>(`SELECT name, version FROM ${table} WHERE`);
   return {
-    row: db.prepare<[kind: string, name: string], RecordRow>(
-      'SELECT value, version, touched FROM registry WHERE kind = ? AND name = ?',
-    ),
-    value: db
-      .prepare<[kind: string, name: string], string>('SELECT value FROM registry WHERE kind = ? AND name = ?')
-      .pluck(),
+    row: lookups.one<RecordRow>('SELECT value, version, touched FROM registry WHERE'),
+    value: lookups.one<string>('SELECT value FROM registry WHERE').pluck(),
+    names: lookups.range<[name: string]>('SELECT name FROM registry WHERE'),
     // Without the plus and the cast, SQLite inspects the values of these parameters, and so compiles the statement
     // again for each run.
-    names: db
-      .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
-        'SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
-      )
-      .pluck(),
     span: db.prepare<[kind: string, prefix: string, from: string, to: string, limit: number], PageSpan>(
       `SELECT count(*) AS count, max(name) AS last FROM
          (SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
@@ -338,12 +328,6 @@ function prepareStatements(db: Database.Database) {
         `SELECT name FROM registry WHERE kind = ? AND NOT instr(value, '"tenant":""') AND value ->> 'tenant' != ? LIMIT 1`,
       )
       .pluck(),
-    profilesOf: db
-      .prepare<[client: string], string | null>(
-        `SELECT value ->> 'profiles' FROM registry WHERE kind = 'host'
-           AND name = (SELECT value ->> 'host' FROM registry WHERE kind = 'address' AND name = ?)`,
-      )
-      .pluck(),
     files: filesIn('registry'),
     unverifiedFiles: filesIn('main.registry'),
     // `cloud-init` may be a key of the mapping, or a group of keys. At most one key on the way to the id is not hidden.
@@ -353,7 +337,7 @@ function prepareStatements(db: Database.Database) {
            AND instr(:whole || '/', path || '/') = 1`,
       )
       .raw(),
-    leaf: db.prepare<[path: string], string>('SELECT value FROM data WHERE path = ? AND hidden = 0').pluck(),
+    leaf: new Lookups(db, 'data').one<string>('SELECT value FROM data WHERE hidden = 0 AND').pluck(),
   };
 }
 

@@ -88,5 +88,5 @@ test.for<Command>([
 ])('$type fails if the rules are hidden', (command) => {
   const state = StateMachine.open(stateWithHiddenRules());
   onTestFinished(() => state.close());
-  expect(() => applyCommands(state, command)).toThrow('the two indexes of its access rules differ');
+  expect(() => applyCommands(state, command)).toThrow('an index does not match its table');
 });

@@ -118,7 +118,13 @@ function plansOf(layout: 'old' | 'new', level = LEVEL): Map<string, string> {
   try {
     applyCommands(used, branch('/a', 9), remove('/a'), undo(2), remove('/a/0'), undo(4));
     used.previewHere(writeOf([{ type: 'erase', path: '/a' }]));
-    lookInto(file, (view) => [view.branchesOf(version(4)), view.registry(), view.effects()]);
+    lookInto(file, (view) => [
+      view.branchesOf(version(4)),
+      view.registry(),
+      view.effects(),
+      view.leaves('data', '/'),
+      view.leaves('mapping', '/'),
+    ]);
   } finally {
     used.close();
     vi.restoreAllMocks();
@@ -129,14 +135,19 @@ function plansOf(layout: 'old' | 'new', level = LEVEL): Map<string, string> {
 test('each statement finds its rows by the same key and in the same order in both layouts', () => {
   const [old, plans] = [plansOf('old'), plansOf('new')];
   const byKey = (all: Map<string, string>) =>
-    [...all].map(([sql, plan]) => [
-      sql,
-      plan
-        .replaceAll(/USING (COVERING )?INDEX sqlite_autoindex_\w+/g, 'USING PRIMARY KEY')
-        .replaceAll(/^(SCAN \S+) USING PRIMARY KEY$/gm, '$1'),
-    ]);
+    // `Lookups` verifies its edges differently in each layout, and has its own tests in both.
+    [...all]
+      .filter(([sql]) => !sql.includes('AS edge'))
+      .map(([sql, plan]) => [
+        sql,
+        plan
+          .replaceAll(/USING (COVERING )?INDEX sqlite_autoindex_\w+/g, 'USING PRIMARY KEY')
+          .replaceAll(/^(SCAN \S+) USING PRIMARY KEY$/gm, '$1'),
+      ]);
   expect(plans.size).toBeGreaterThan(100);
   expect(byKey(plans)).toEqual(byKey(old));
+  for (const [sql, plan] of [...old, ...plans])
+    if (sql.includes('AS edge')) expect(plan, sql).not.toMatch(/SCAN (?!CONSTANT|\()|TEMP B-TREE/);
   // These follow the row ids. Their order has no effect.
   const scans = [...plans].filter(([, plan]) => /^SCAN (main\.)?(data|kept\w*|rules|settings)$/m.test(plan));
   // A condition on the view that no row of an aside table of the data can meet.
@@ -158,7 +169,7 @@ test('each statement finds its rows in the same way when it verifies their check
       [...plansOf('new', { type: 'setFeatureLevel', level })].map(([sql, plan]) => [
         sql,
         // A view hides the alias of its table.
-        plan.replaceAll(/COVERING |(?<=SEARCH|SCAN|SUBQUERY) \S+/g, ''),
+        plan.replaceAll(/COVERING |CORRELATED |(?<=SEARCH|SCAN|SUBQUERY) \S+/g, ''),
       ]),
     );
   // An insert of values finds no rows, and gains a column for the checksum.
