@@ -2,7 +2,11 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { changedKeys, mappingText } from '../../integrations/console/src/changes/mapping-text.ts';
+import {
+  changedKeys,
+  mappingText,
+  rebasedLines,
+} from '../../integrations/console/src/changes/mapping-text.ts';
 import { mergeText } from '../../integrations/console/src/changes/merge-text.ts';
 import { ratesOf, withGaps } from '../../integrations/console/src/cluster/metric-samples.ts';
 import {
@@ -174,6 +178,13 @@ test('only the changed lines of a mapping become keys', () => {
     ['/role', ['/site', '/db']],
   ]);
   expect(changedKeys(mapping, 'role=/web\nrole=/db').fault).toMatch(/^role appears on two lines/);
+});
+
+test("the keys of another address get only the user's own edits", () => {
+  const texts = { from: 'kept=/a\nchanged=/a\nremoved=/a\n', to: 'changed=/b\nremoved=/b\nnew=/b\n' };
+  expect(rebasedLines('kept=/a\nchanged=/mine\nadded=/mine', texts)).toBe(
+    'new=/b\nchanged=/mine\nadded=/mine\n',
+  );
 });
 
 test('a host like another may read its own data as that one may, and nothing else that is forbidden to that one', async () => {

@@ -55,7 +55,9 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
   });
 
   test('says what to do without a quorum, and still shows what a host sees', async () => {
-    const { tab } = stage;
+    const { client, tab } = stage;
+    await client.mapping.merge('/10.0.7.8', { role: '/roles/db' });
+    await stage.catchUp();
     await cluster.kill9(2, 3);
     await tab.go('#/cluster');
     await tab.sees('To repair it, start node 2, node 3. If those nodes are running');
@@ -68,6 +70,13 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.go('#/hosts/db-1');
     await tab.page.reload();
     await tab.sees('db-1.shop.internal');
+
+    // A form starts from the node's local copy, but a review shows no gains and losses that may be outdated.
+    await tab.go('#/add-host?address=10.0.7.8&name=mapped');
+    await expect.poll(() => tab.field('More keys in /self').inputValue(), PATIENT).toBe('role=/roles/db\n');
+    await tab.button('Review changes').click();
+    await tab.dialog.getByText('this node has no quorum').waitFor();
+    expect(await tab.button('Add the host').isDisabled()).toBe(true);
   });
 
   test('sends no deletion after Cancel, and refuses changes at once without a quorum', async () => {
@@ -179,7 +188,8 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await direct.sees('<b>web (2) on hv1');
     await direct.link('Make it a host: 52:54:00:00:00:13@lan').click();
     await direct.button('Review changes').click();
-    await direct.sees('b-web-2 has no boot files, so a VM that was waiting');
+    const warning = direct.page.getByText('b-web-2 has no boot files, so a VM that was waiting');
+    await direct.shows(warning, [expect.stringMatching(/^b-web-2/)]);
     await direct.submit('Add the host');
     expect(await client.hosts.get('b-web-2')).toMatchObject({ value: { instanceId: VM_UUID } });
     expect(await ask()).toMatchObject({ status: 200, text: 'web', host: 'b-web-2' });

@@ -64,6 +64,16 @@ export function undoDifferences(
 }
 
 /**
+ * Whether two previews list the same changes. An undo has no conditions, so the tools repeat its preview before they let
+ * it overwrite later changes.
+ */
+export function haveSameChanges(one: WritePreview, other: WritePreview): boolean {
+  const textOf = ({ changes, records, truncated }: WritePreview) =>
+    JSON.stringify([changes, records, truncated]);
+  return textOf(one) === textOf(other);
+}
+
+/**
  * Returns a difference for each address that leaves its host because the key `node` of its mapping, which leads to the
  * host's data at `/nodes/NAME`, gets another target.
  */

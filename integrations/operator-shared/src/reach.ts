@@ -31,7 +31,7 @@ function reachesNobody({ hosts, addresses, ranges, exact }: Reach): boolean {
   return exact && hosts + addresses + ranges === 0;
 }
 
-export const MORE_EFFECTS = 'More mappings or rules change, but their effects on access are not shown.';
+export const MORE_EFFECTS = 'The change is too large to list the gains and losses of all clients.';
 
 /** Describes the host, address or range that gains or loses values, in the words of the list of changes. */
 export function subjectOf({ host, address, range }: AccessEffect): string {

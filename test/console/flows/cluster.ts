@@ -111,8 +111,9 @@ export function clusterFlows(stage: Stage): void {
     const secret = await tab.region('Invitation').innerText();
     expect(secret).toMatch(/^metad_invitation_\S+$/);
     await tab.expectAccessible();
-    await tab.button('Close').click();
     const made = (await client.cluster.invitations()).at(-1);
+    await tab.dialog.getByText(`use its id ${made?.id}`).waitFor();
+    await tab.button('Close').click();
     expect(made).toMatchObject({
       state: 'valid',
       uses: 3,

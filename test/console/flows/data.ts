@@ -35,6 +35,16 @@ export function dataFlows(stage: Stage): void {
     await tab.field('Search data').fill('NTP.fra');
     await tab.page.keyboard.press('Enter');
     await tab.shows(tab.region('Stored value'), ['ntp.fra.shop.internal']);
+    await client.data.merge('/sites/fra/default', '/roles/web');
+    await tab.field('Search data').fill('/roles ');
+    await tab.shows(tab.page.getByRole('list', { name: 'Results' }).getByRole('listitem'), [
+      '/roles/',
+      '/sites/fra/default /roles/web',
+    ]);
+    await tab.go('#/data/sites');
+    await tab.button('New').click();
+    await tab.field('Name').fill('..');
+    await tab.sees('A name cannot be "." or "..".');
   });
 
   test('reads a large branch in pages, draws only a part, and follows a link beyond it', async () => {

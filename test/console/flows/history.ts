@@ -49,17 +49,28 @@ export function historyFlows(stage: Stage): void {
     await tab.shows(tab.page.locator('.lines div'), ['#cloud-config', '- port: 1', '+ port: 2']);
   });
 
-  test('names hosts instead of their addresses, and tells an undo from the change', async () => {
+  test('names hosts instead of their addresses, and calls no change an undo', async () => {
     const { client, tab } = stage;
     const by = { author: 'alice' };
     await client.hosts.put('named', { addresses: ['10.42.1.1', 'fd42::1'] }, by);
-    const { version } = await client.hosts.patch('named', { rules: [] }, by);
-    await client.undo(version, by);
+    for (const rules of [[], null]) await client.hosts.patch('named', { rules }, by);
     await tab.go('#/history');
     await tab.shows(tab.page.locator('.history > :nth-child(-n + 2) summary'), [
-      `alice reversed version ${version}: changed the rules of named`,
+      'alice changed the rules of named',
       'alice changed the rules of named',
     ]);
+  });
+
+  test('returns with Back to the same page of the history', async () => {
+    const { client, tab } = stage;
+    const { version } = await client.data.merge('/paged', '0');
+    for (let count = 1; count <= 20; count += 1) await client.data.merge('/paged', String(count));
+    await tab.go('#/history?kind=data&name=/paged');
+    await tab.button('Older').click();
+    await tab.link(`Version ${version}`).click();
+    await tab.region('Rollout').waitFor();
+    await tab.page.goBack();
+    await tab.shows(tab.page.locator('main').getByRole('link', { name: /^Version/ }), [`Version ${version}`]);
   });
 
   test('deletes a branch, and brings it back from the history', async () => {
@@ -97,6 +108,11 @@ export function historyFlows(stage: Stage): void {
     expect(await tab.button('Undo').isDisabled()).toBe(true);
     await tab.page.getByLabel('Overwrite later changes').check();
     await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3 → 1']);
+    await client.data.merge('/undone', '3 ');
+    await tab.button('Undo').click();
+    await tab.sees('The undo would now overwrite other changes');
+    await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3\\u{20} → 1']);
+    expect(await stage.valueAt('/undone')).toBe('3 ');
     await tab.submit('Undo');
     expect(await client.data.get('/undone')).toMatchObject({ value: '1' });
   });

@@ -175,7 +175,7 @@ export function hostFlows(stage: Stage): void {
     await tab.shows(versions, [`Version ${ruled.version}`, `Version ${added.version}`]);
     await tab.button('Remove host').click();
     await tab.field('Remove its data at /nodes/ended, too').check();
-    await tab.dialog.getByText('/nodes/ended/key').waitFor();
+    await tab.dialog.locator('.differences').getByText('/nodes/ended/key').waitFor();
     await tab.submit('Remove the host');
     expect(await client.data.get('/nodes/ended')).toMatchObject({ found: false });
     await tab.go('#/hosts/ended');
@@ -234,9 +234,82 @@ export function hostFlows(stage: Stage): void {
     await tab.field('Name').fill('ranged');
     await tab.field('Addresses').fill('10.0.9.5 10.0.8.5');
     await tab.button('Review changes').click();
-    await tab.shows(tab.dialog.getByText('no longer gets'), [expect.stringContaining('range 10.0.8.0/24')]);
+    // The first address reads the same as before. The second one leaves another range.
+    await tab.shows(tab.dialog.locator('.effects'), [
+      expect.stringMatching(/ranged at 10\.0\.8\.5 .* Gains 2 values .* Loses 3 values \/clusters/),
+    ]);
     await tab.submit('Add the host');
     const self = await client.preview({ ip: '10.0.9.5', path: '/self' });
     expect(self).toEqual(expect.objectContaining({ value: { role: { port: '8443', workers: '16' } } }));
+
+    await client.ranges.put('10.0.9.0/24', { mapping: { role: '/roles/web' } });
+    await tab.button('Remove host').click();
+    await tab.shows(tab.region('address 10.0.9.5').getByRole('listitem'), ['/roles/web/secret']);
+    await tab.region('address 10.0.9.5').getByText('Gains 1 value').waitFor();
+  });
+
+  test('compares a new host with what its address reads now, and follows a change of that address', async () => {
+    const { client, tab } = stage;
+    const keys = tab.field('More keys in /self');
+    const showsKeys = (text: string) => expect.poll(() => keys.inputValue(), PATIENT).toBe(text);
+    const review = async (effects: RegExp) => {
+      await tab.button('Review changes').click();
+      await tab.shows(tab.dialog.locator('.effects'), [expect.stringMatching(effects)]);
+    };
+    await tab.go('#/add-host?address=10.0.8.7&name=moved');
+    await showsKeys('cluster=/clusters/shop\n');
+    await keys.fill('');
+    await review(/Gains nothing Loses 3 values \/clusters\/shop\/name/);
+    await tab.button('Cancel').click();
+    await keys.fill('cluster=/clusters/shop\ndns=/sites/fra/dns');
+    await tab.field('Addresses').fill('10.0.7.7');
+    await showsKeys('dns=/sites/fra/dns\n');
+    await review(/Gains 1 value \/sites\/fra\/dns Loses nothing/);
+    await tab.submit('Add the host');
+
+    const rules = [
+      { path: '/roles/db', mode: 1 },
+      { path: '/roles/db/secret', mode: 0 },
+    ] as const;
+    await client.batch({
+      do: [
+        { put: '/v1/mapping/10.0.7.8', value: { role: '/roles/db' } },
+        { put: '/v1/rule', value: { '10.0.7.8': rules } },
+      ],
+    });
+    await tab.go('#/clients/10.0.7.8');
+    await tab.link('Make it a host').click();
+    await showsKeys('role=/roles/db\n');
+    await tab.field('Name').fill('mapped');
+    await tab.button('Review changes').click();
+    await tab.submit('Add the host');
+    expect(await client.preview({ ip: '10.0.7.8', path: '/self' })).toEqual(
+      expect.objectContaining({ value: { role: { max_connections: '400', port: '5432' } } }),
+    );
+  });
+
+  test("gives a host another tenant's data only after the user agrees", async () => {
+    const { client, tab } = stage;
+    const consent = tab.field('Allow this access to the data of another tenant');
+    await client.hosts.put('ruby', { addresses: [], tenant: 'ruby', data: { key: 'of ruby' } });
+    for (const number of [1, 2])
+      await client.hosts.put(`jade-${number}`, { addresses: [`10.34.0.${number}`], tenant: 'jade' });
+    await tab.go('#/hosts/jade-1');
+    await tab.button('Edit host').click();
+    await tab.field('Keys in /self').fill('node=/nodes/jade-1\nother=/nodes/ruby');
+    await tab.button('Review changes').click();
+    await tab.sees('choose below whether to allow that');
+    expect(await tab.button('Save').isDisabled()).toBe(true);
+    await consent.check();
+    await tab.shows(tab.page.getByRole('list', { name: 'Gains' }), ['/nodes/ruby/key']);
+    await tab.submit('Save');
+    await tab.go('#/hosts/jade-2');
+    await tab.button('Edit rules').click();
+    await tab.field('Path of a new rule').fill('/nodes/ruby');
+    await tab.button('Allow').click();
+    await consent.check();
+    await tab.submit('Save rules');
+    for (const ip of ['10.34.0.1', '10.34.0.2'])
+      expect(await client.preview({ ip, path: '/nodes/ruby/key' })).toMatchObject({ value: 'of ruby' });
   });
 }

@@ -60,6 +60,17 @@ test('the dry run of a mapping shows its gains and losses, and warns of a layer 
   );
 });
 
+test('the dry run of a removal lists what the address then gets from its range', async () => {
+  const { hosts, ranges } = cluster.client([1]);
+  await ranges.put('10.9.0.0/24', { mapping: { secrets: '/tenants/red' } });
+  await hosts.put('ranged', { addresses: ['10.9.0.1'], mapping: { role: '/roles/web' } });
+  for (const command of ['remove ranged', 'release ranged 10.9.0.1'])
+    expect(await ok(`host ${command} --dry-run`)).toContain(
+      'address 10.9.0.1 gains 1 value:\n  /tenants/red/pw\naddress 10.9.0.1 loses 1 value:\n  /roles/web/port\n',
+    );
+  await hosts.delete('ranged');
+});
+
 test('apply warns of a lock-out, but not of a target that a later write fills', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dry-runs-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -1,16 +1,16 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Interface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeOf } from '@metad/kv-store';
 import type { ManagedHost } from '@metad/metad-api/client';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { newGatewayKey } from '../../../packages/metad-api/test/support/gateway-node.ts';
 import { listening } from '../../../packages/metad-api/test/support/listening.ts';
 import { ObservedNode } from '../../../packages/metad-api/test/support/observed-nodes.ts';
 import { HEALTHY } from '../../../packages/metad-api/test/support/test-gateway.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { agreeAfter } from '../../harness/terminal.ts';
 
 const uuidOf = (vm: number) => `7c9e6679-7425-40de-944b-${String(vm).padStart(12, '0')}`;
 const nicOf = (vm: number) => `52:54:00:00:${String(vm).padStart(4, '0').replace(/^../, '$&:')}@lan`;
@@ -260,18 +260,6 @@ test('host prune removes the hosts of deleted VMs with their data, in one write 
     [`${gone[0]}`]: { role: 'web' },
   });
 });
-
-/** Plays a user at a terminal, who agrees to the next question after `thinking`. */
-function agreeAfter(thinking: () => Promise<void>): void {
-  const streams = [process.stdin, process.stderr].filter(({ isTTY }) => !isTTY);
-  for (const stream of streams) stream.isTTY = true;
-  const question = vi.spyOn(Interface.prototype, 'question');
-  question.mockImplementationOnce(() => thinking().then(() => 'y'));
-  onTestFinished(() => {
-    for (const stream of streams) stream.isTTY = false;
-    question.mockRestore();
-  });
-}
 
 test('host prune writes nothing if a host or its data change, or its VM returns, while the user thinks', async () => {
   const { node, boot, prune, hypervisor, names } = await open();

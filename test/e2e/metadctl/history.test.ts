@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlWith, type Ran } from '../../harness/metadctl.ts';
+import { agreeAfter } from '../../harness/terminal.ts';
 
 // Two clusters of one node each. An operator compares versions, the clusters, and files, finds out who changed what, and
 // takes it back.
@@ -108,6 +109,22 @@ Version ${version - 1}  TIME  ann (127.0.0.1)
 
   const again = await run('undo', String(version), '--yes');
   expect(again).toMatchObject({ code: 4, output: expect.stringContaining('add --overwrite to undo it') });
+});
+
+test('undo overwrites no change that is made while the user thinks', async () => {
+  const { data } = cluster.client([1]);
+  const { version } = await data.merge('/contested', '1');
+  await data.merge('/contested', '2');
+  agreeAfter(async () => void (await data.merge('/contested', '3')));
+  const undo = () => run('undo', String(version), '--overwrite');
+  expect(await undo()).toMatchObject({
+    code: 4,
+    output: expect.stringContaining('somebody else has changed'),
+  });
+  expect(await data.get('/contested')).toMatchObject({ value: '3' });
+  agreeAfter(async () => void (await data.merge('/uncontested', '1')));
+  expect(await undo()).toMatchObject({ code: 0 });
+  expect(await data.get('/contested')).toMatchObject({ found: false });
 });
 
 test('undo says why it refuses', async () => {

@@ -18,6 +18,17 @@ function linesIn(text: string): string[] {
   return text.split('\n').flatMap((line) => line.trim() || []);
 }
 
+/** Applies the lines that the user has added to the text `from`, or removed from it, to the text `to`. */
+export function rebasedLines(edited: string, { from, to }: Readonly<Record<'from' | 'to', string>>): string {
+  if (from === to) return edited;
+  const keyOf = (line: string) => parseKey(line)?.[0];
+  const [base, mine] = [linesIn(from), linesIn(edited)];
+  const added = mine.filter((line) => !base.includes(line));
+  const editedKeys = new Set([...added, ...base.filter((line) => !mine.includes(line))].map(keyOf));
+  const lines = [...linesIn(to).filter((line) => !editedKeys.has(keyOf(line))), ...added];
+  return lines.map((line) => `${line}\n`).join('');
+}
+
 /** Returns the keys that differ between a mapping and its edited text. `fault` is set if the text is invalid. */
 export function changedKeys(
   mapping: Grant['mapping'],

@@ -7,7 +7,6 @@ import type {
 } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { detailsOf } from '../../../operator-shared/src/error-texts.ts';
 import { type BatchPlan, unplannedDifferences } from '../../../operator-shared/src/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
@@ -19,7 +18,7 @@ import { isKind, useSession } from '../state/session.ts';
 import { NO_QUORUM } from '../state/use-change.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
-import { warningsIn } from '../state/wording.ts';
+import { EXPOSE_LABEL, hasRemedy, warningsIn } from '../state/wording.ts';
 
 /** The plan of a write that a batch can't contain, such as the settings of a network. */
 interface SinglePlan extends Omit<BatchPlan, 'batch'> {
@@ -40,6 +39,12 @@ export interface PlanContext {
   /** Set once the user has agreed that a host or a profile passes its data to another tenant. */
   readonly takeData?: true | undefined;
 }
+
+/** The refusals that the user can override, each with the label of its checkbox. */
+const CONSENTS = [
+  ['takeData', 'Hand over the data and boot files of the previous tenant'],
+  ['exposeTenant', EXPOSE_LABEL],
+] as const;
 
 export interface ReviewProps {
   readonly title: string;
@@ -80,11 +85,12 @@ export function Review({
   // Counts the clicks on "Review again". Each click computes a new plan.
   const [round, setRound] = useState(0);
   const inputs = `${round} ${choices}`;
-  // The inputs for which the user has agreed to pass data to another tenant.
-  const [handoverInputs, setHandoverInputs] = useState('');
-  const takeData = handoverInputs === inputs || undefined;
-  const key = `${takeData} ${inputs}`;
-  const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal, takeData }), ONCE);
+  // For each consent, the inputs for which the user has given it.
+  const [consents, setConsents] = useState({ takeData: '', exposeTenant: '' });
+  const takeData = consents.takeData === inputs || undefined;
+  const expose = consents.exposeTenant === inputs || undefined;
+  const key = `${takeData} ${expose} ${inputs}`;
+  const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal, takeData }, expose), ONCE);
   const write = useWrite(key);
   // The consent is for one plan only.
   const [agreedKey, setAgreedKey] = useState('');
@@ -99,7 +105,7 @@ export function Review({
   };
   const failure = write.error ?? planned.error;
   const hasConflict = isKind(failure, 'preconditionFailed');
-  const offersHandover = takeData || (failure instanceof Error && detailsOf(failure)?.remedy === 'takeData');
+  const offered = CONSENTS.filter(([name]) => consents[name] === inputs || hasRemedy(failure, name));
   const action = hasConflict ? (
     <button type="button" class="primary" onClick={reviewAgain}>
       Review again
@@ -122,16 +128,17 @@ export function Review({
       choices={
         <>
           {children}
-          {offersHandover && (
+          {offered.map(([name, label]) => (
             <Check
-              label="Hand over the data and boot files of the previous tenant"
-              checked={takeData ?? false}
+              key={name}
+              label={label}
+              checked={consents[name] === inputs}
               onChange={(checked) => {
                 write.clear();
-                setHandoverInputs(checked ? inputs : '');
+                setConsents({ ...consents, [name]: checked ? inputs : '' });
               }}
             />
-          )}
+          ))}
           {replacesTheirs && (
             <Check
               label="Replace the other person's change"
@@ -165,11 +172,11 @@ export function Review({
  * Computes the plan, and lets the cluster try it in a dry run. Adds the changes and warnings that only the cluster
  * knows.
  */
-async function previewPlan(planOf: ReviewProps['plan'], context: PlanContext) {
+async function previewPlan(planOf: ReviewProps['plan'], context: PlanContext, expose: true | undefined) {
   const { client, signal } = context;
   const plan = await planOf(context);
   const preview = await ('batch' in plan
-    ? client.dryRun.batch(plan.batch, { signal, reach: true })
+    ? client.dryRun.batch({ ...plan.batch, expose }, { signal, reach: true })
     : plan.preview({ signal, reach: true }));
   const listed = new Set(plan.differences.map(({ place }) => place));
   return {
@@ -180,6 +187,9 @@ async function previewPlan(planOf: ReviewProps['plan'], context: PlanContext) {
     ],
     conflicts: plan.conflicts ?? [],
     preview,
-    send: 'batch' in plan ? (options: WriteOptions) => client.batch(plan.batch, options) : plan.send,
+    send:
+      'batch' in plan
+        ? (options: WriteOptions) => client.batch({ ...plan.batch, expose }, options)
+        : plan.send,
   };
 }

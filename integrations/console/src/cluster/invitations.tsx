@@ -190,7 +190,7 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
 
 /** Shows the secret of a new invitation, which the cluster never returns again. */
 function NewInvitationDialog({
-  invitation: { invitation, uses, addresses },
+  invitation: { id, invitation, uses, addresses },
   onClose,
 }: {
   readonly invitation: NewInvitation;
@@ -217,7 +217,8 @@ function NewInvitationDialog({
         <Command text="metad --invitation_file FILE" />
       </div>
       <p class="muted">
-        That machine must reach <Text of={addresses.join(', ')} />.
+        That machine must reach <Text of={addresses.join(', ')} />. To revoke the invitation, use its id{' '}
+        <Text of={id} />.
       </p>
     </Dialog>
   );

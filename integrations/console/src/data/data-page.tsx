@@ -12,7 +12,8 @@ import { Tree } from './tree.tsx';
 export function DataPage({ path }: { readonly path: string }) {
   const roots = pathsOf(useSession().scopes, 'read');
   // The query is not in the URL, because people also search for secrets.
-  const [query, setQuery] = useState('');
+  const [typed, setTyped] = useState('');
+  const query = typed.trim();
   const search = useSearch(query, roots);
   // Enter opens the first match, but may be pressed before any match arrives. `toOpen` holds the query for which Enter
   // was pressed.
@@ -32,8 +33,8 @@ export function DataPage({ path }: { readonly path: string }) {
             <SearchBox
               label="Search data"
               placeholder="Name, value or /path"
-              value={query}
-              onInput={setQuery}
+              value={typed}
+              onInput={setTyped}
               onEnter={() => setToOpen(query)}
             />
           </div>

@@ -237,8 +237,8 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
   const path = joinPath(branch, canonicalPath(name.trim()));
   const [refused, setRefused] = useState<{ path: string; fault: string } | null>(null);
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
+  const nameFault = hasDotName(name.trim()) ? 'A name cannot be "." or "..".' : null;
   const begin = async () => {
-    if (hasDotName(name.trim())) throw new Error('A name cannot be "." or ".."');
     const content = await readContent(client, path, { consistency: 'local' });
     if (content.values.size > 0) throw new Error('This name exists. Choose another name, or edit that path');
     setDraft(draft ?? draftOf(content));
@@ -250,7 +250,12 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
       title={`New in ${shortened(branch)}`}
       onClose={onClose}
       actions={
-        <button type="submit" form="new-name" class="primary" disabled={path === branch}>
+        <button
+          type="submit"
+          form="new-name"
+          class="primary"
+          disabled={path === branch || nameFault !== null}
+        >
           Continue
         </button>
       }
@@ -259,7 +264,7 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
         <Field
           label="Name"
           hint="A slash creates nested branches, as in web/port."
-          fault={refused?.path === path ? refused.fault : null}
+          fault={nameFault ?? (refused?.path === path ? refused.fault : null)}
           limit={MAX_PATH_CHARACTERS}
           value={name}
           onInput={setName}

@@ -25,8 +25,8 @@ export interface Search {
 }
 
 /**
- * Yields the matches of a query. A query that is a path first yields the names that complete it, which is cheap. Only
- * if there are none does the node search all names and values below `roots`.
+ * Yields the matches of a query. A query that is a path first yields the names that complete it, which is cheap. Then
+ * the node searches all names and values below `roots`.
  */
 async function* matchesOf(
   client: MetadManageClient,
@@ -36,18 +36,19 @@ async function* matchesOf(
 ): AsyncGenerator<Match> {
   const slash = query.lastIndexOf('/');
   const branch = canonicalPath(query.slice(0, slash + 1));
-  let hasCompletions = false;
+  const completions = new Set<string>();
   if (query.startsWith('/') && roots.some((root) => isAtOrBelow(branch, root))) {
     for await (const name of client.data.names(branch, { ...options, prefix: query.slice(slash + 1) })) {
-      hasCompletions = true;
-      yield [`${branch.replace(/\/$/, '')}/${name}`, ''];
+      const path = `${branch.replace(/\/$/, '')}/${name}`;
+      completions.add(path);
+      yield [path, ''];
     }
   }
   const hidden = new Set<string>();
   const onHidden = (path: string) => hidden.add(path);
-  for (const path of hasCompletions ? [] : roots) {
+  for (const path of roots) {
     for await (const [found, value] of client.data.find(query, { ...options, path, onHidden }))
-      yield [found, value, hidden.has(found)];
+      if (!completions.has(found)) yield [found, value, hidden.has(found)];
   }
 }
 

@@ -5,7 +5,7 @@ import { Text } from '../parts/text.tsx';
 const MAX_UNFOLDED = 2;
 
 /**
- * Lists the values that a write would show or hide, for each host, address and range whose mapping or rules it changes.
+ * Lists the values that a write would show or hide, for each host, address and range whose access it changes.
  */
 export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'effectsTruncated'> | null }) {
   const { effects = [], effectsTruncated } = of ?? {};

@@ -90,9 +90,7 @@ function GatewayWarnings({ of }: { readonly of: readonly Finding[] }) {
   return (
     <Notice tone="warn" title="Gateways need attention">
       {of.map(({ fault = '' }) => (
-        <p key={fault} class="warning">
-          {asSentence(fault)}
-        </p>
+        <p key={fault}>{asSentence(fault)}</p>
       ))}
       <p>
         <a href={LINKS.gateways}>Open Gateways</a> to see what to do.

@@ -65,8 +65,8 @@ export function ConditionNotice({ of }: { readonly of: HostCondition }) {
   if (of.remedy === null) return null;
   return (
     <Notice tone={of.vm ? 'warn' : 'info'} title={`VM status: ${conditionLabel(of)}`}>
-      <p class="warning">{asSentence(printable(of.message))}</p>
-      <p class="warning">Remedy: {printable(of.remedy)}</p>
+      <p>{asSentence(printable(of.message))}</p>
+      <p>Remedy: {printable(of.remedy)}</p>
     </Notice>
   );
 }

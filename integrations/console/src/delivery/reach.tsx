@@ -1,11 +1,12 @@
 import type { Batch, BatchOperation, BatchPatch } from '@metad/metad-api/client';
 import type { Difference } from '../../../operator-shared/src/differences.ts';
+import { Check } from '../parts/controls.tsx';
 import { messageOf, Warnings } from '../parts/notice.tsx';
 import { MachineLink, Text } from '../parts/text.tsx';
 import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
-import { warningsIn } from '../state/wording.ts';
+import { EXPOSE_LABEL, hasRemedy, warningsIn } from '../state/wording.ts';
 import { Effects } from './effects.tsx';
 import { WriteImpact } from './write-impact.tsx';
 
@@ -13,31 +14,41 @@ const MAX_NAMED = 8;
 
 /**
  * Previews a batch in a dry run, and shows its size, its reach, the cluster's warnings, and the access that clients gain
- * and lose. With `path`, it also lists the current readers of that path.
+ * and lose. With `path`, it also lists the current readers of that path. With `onExpose`, it offers to override
+ * the refusal of access to another tenant.
  */
 export function Reach({
   batch,
   differences = [],
   path,
+  onExpose,
 }: {
   readonly batch: Batch<BatchOperation | BatchPatch>;
   readonly differences?: readonly Difference[];
   readonly path?: string;
+  readonly onExpose?: (expose: boolean) => void;
 }) {
   const { client, scopes } = useSession();
   // The conditions are left out: they change with each version, and the write itself checks them.
+  const tried = { do: batch.do, expose: batch.expose };
   const { value: preview, error } = useRead(
-    JSON.stringify(batch.do),
-    ({ signal }) => client.dryRun.batch({ do: batch.do }, { signal, reach: maySeeHosts(scopes) }),
+    JSON.stringify(tried),
+    ({ signal }) => client.dryRun.batch(tried, { signal, reach: maySeeHosts(scopes) }),
     ONCE,
+  );
+  const consent = onExpose && (batch.expose || hasRemedy(error, 'exposeTenant')) && (
+    <Check label={EXPOSE_LABEL} checked={batch.expose ?? false} onChange={onExpose} />
   );
   if (preview === undefined)
     return (
-      <p class={error === undefined ? 'reach muted' : 'reach warn'} role="status">
-        {error === undefined
-          ? 'Checking which hosts this change affects…'
-          : `The preview failed: ${messageOf(error)}`}
-      </p>
+      <>
+        <p class={error === undefined ? 'reach muted' : 'reach warn'} role="status">
+          {error === undefined
+            ? 'Checking which hosts this change affects…'
+            : `The preview failed: ${messageOf(error)}`}
+        </p>
+        {consent}
+      </>
     );
   return (
     <>
@@ -46,6 +57,7 @@ export function Reach({
       </WriteImpact>
       <Warnings of={warningsIn(preview)} />
       <Effects of={preview} />
+      {consent}
     </>
   );
 }

@@ -71,7 +71,7 @@ export function WriteImpact({
 }
 
 /**
- * Returns a sentence such as `2 of them gain access to as many as 3 values each.` Null if nobody gains or loses on this
+ * Returns a sentence such as `2 clients gain access to as many as 3 values each.` Null if nobody gains or loses on this
  * side.
  */
 function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): string | null {
@@ -80,7 +80,7 @@ function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): str
   const verb = side === 'gains' ? 'gain' : 'lose';
   const most = plural(Math.max(...lists.map((list) => list.count)), 'value');
   const more = lists.every(({ exact }) => exact) ? '' : ' or more';
-  const who = `${preview?.effectsTruncated ? 'At least ' : ''}${lists.length} of them`;
+  const who = `${preview?.effectsTruncated ? 'At least ' : ''}${plural(lists.length, 'client')}`;
   return lists.length === 1
     ? `${who} ${verb}s access to ${most}${more}.`
     : `${who} ${verb} access to as many as ${most}${more} each.`;

@@ -33,7 +33,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
               const { fault, remedy } = faultOf(gateway, problem);
               return (
                 <Notice key={problem.kind} tone="warn" title={`Problem: ${labelOf(problem)}`}>
-                  <p class="warning">{asSentence(fault)}</p>
+                  <p>{asSentence(fault)}</p>
                   <p>To repair it, {remedy}.</p>
                 </Notice>
               );
@@ -41,9 +41,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
             {gateway.warnings.length > 0 && (
               <Notice tone="info" title="The gateway reports">
                 {gateway.warnings.map((note, i) => (
-                  <p key={i} class="warning">
-                    {asSentence(printable(note))}
-                  </p>
+                  <p key={i}>{asSentence(printable(note))}</p>
                 ))}
               </Notice>
             )}

@@ -14,11 +14,8 @@ const LIST = new Intl.ListFormat('en');
 
 const short = (name: string): string => shortened(name, MAX_NAME_CHARACTERS);
 
-/**
- * Describes a version in one sentence, such as `alice removed web-1`. It never quotes values, which may be secrets.
- * `reversed` is the version that this one has reverted; see `findReversed`.
- */
-export function describeVersion(entry: HistoryEntry, reversed?: number): string {
+/** Describes a version in one sentence, such as `alice removed web-1`. It never quotes values, which may be secrets. */
+export function describeVersion(entry: HistoryEntry): string {
   const { author, changed, records = [], erased = [], owners = {} } = entry;
   // A host with several addresses has a mapping and rules for each, but is named once.
   const withHosts = (group: ChangeGroup): ChangeGroup =>
@@ -44,26 +41,7 @@ export function describeVersion(entry: HistoryEntry, reversed?: number): string 
   if (erased.length > 0)
     clauses.push(`changed ${plural(erased.length, 'value')} whose history has been erased`);
   if (clauses.length === 0) return `${who} made all guests read their metadata again`;
-  return `${who} ${reversed === undefined ? '' : `reversed version ${reversed}: `}${clauses.join('; ')}`;
-}
-
-/**
- * Finds the versions that restore exactly what an earlier one of these has replaced, and returns that earlier version
- * for each. The history does not record which versions are undos. `entries` are the newest first.
- */
-export function findReversed(entries: readonly HistoryEntry[]): ReadonlyMap<number, number> {
-  const reversed = new Map<number, number>();
-  const versionByInverse = new Map<string, number>();
-  for (const { version, changed, records = [] } of entries.toReversed()) {
-    const changes = [...(changed ?? []), ...records];
-    if (changes.length === 0 || changes.some(({ after }) => after === undefined)) continue;
-    const keyOf = (from: 'before' | 'after', to: 'before' | 'after'): string =>
-      String(changes.map((one) => JSON.stringify([one.kind, one.path, one[from], one[to]])).sort());
-    const earlier = versionByInverse.get(keyOf('before', 'after'));
-    if (earlier !== undefined) reversed.set(version, earlier);
-    versionByInverse.set(keyOf('after', 'before'), version);
-  }
-  return reversed;
+  return `${who} ${clauses.join('; ')}`;
 }
 
 /** Returns the grammatical object for one group of changes, such as `the rules of 10.0.0.5` or `4 values in /roles`. */

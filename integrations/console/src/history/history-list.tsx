@@ -1,6 +1,6 @@
 import { canonicalPath } from '@metad/kv-store/internal/portable';
 import type { HistoryEntry } from '@metad/metad-api/client';
-import { useMemo, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { hasInheritedTime } from '../../../operator-shared/src/history-time.ts';
 import { Pages } from '../parts/controls.tsx';
 import { Badge } from '../parts/layout.tsx';
@@ -10,7 +10,7 @@ import { type HistoryFilter, LINKS } from '../state/route.ts';
 import { maySeePartOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { describeVersion, findReversed } from './describe-version.ts';
+import { describeVersion } from './describe-version.ts';
 import { readHistory } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 import { useMayUndo } from './use-may-undo.ts';
@@ -27,8 +27,14 @@ export function HistoryList({
   readonly limit?: number;
 }) {
   const signedIn = useSession();
-  // For each page after the first, up to the shown one: the version before which it starts.
-  const [starts, setStarts] = useState<readonly number[]>([]);
+  // For each page after the first, up to the shown one: the version before which it starts. The entry of the browser's
+  // history keeps the list, so that Back returns to the same page.
+  const link = LINKS.history(filter);
+  const [starts, setStarts] = useState<readonly number[]>(history.state?.[link] ?? []);
+  const turnTo = (next: readonly number[]): void => {
+    history.replaceState({ [link]: next }, '');
+    setStarts(next);
+  };
   const [undoing, setUndoing] = useState<HistoryEntry | null>(null);
   const before = starts.at(-1);
   const read = useRead(
@@ -37,7 +43,6 @@ export function HistoryList({
     // For a filter that rarely matches, the node searches all versions.
     { keepsLast: true, isCostly: filter.kind !== 'all' || filter.author !== '' },
   );
-  const reversed = useMemo(() => findReversed(read.value?.changes ?? []), [read.value]);
   return (
     <Loaded read={read}>
       {({ changes, next }) => (
@@ -45,16 +50,10 @@ export function HistoryList({
           {changes.length === 0 && <NoChanges filter={filter} hasOlder={next !== null} />}
           <ol class="history">
             {changes.map((entry) => (
-              <Entry
-                key={entry.version}
-                entry={entry}
-                reversed={reversed.get(entry.version)}
-                isBrief
-                onUndo={() => setUndoing(entry)}
-              />
+              <Entry key={entry.version} entry={entry} isBrief onUndo={() => setUndoing(entry)} />
             ))}
           </ol>
-          <Pages cursors={starts} next={next} labels={['Newer', 'Older']} onChange={setStarts} />
+          <Pages cursors={starts} next={next} labels={['Newer', 'Older']} onChange={turnTo} />
           {undoing && <UndoDialog entry={undoing} onClose={() => setUndoing(null)} />}
         </>
       )}
@@ -93,19 +92,17 @@ function NoChanges({
  */
 export function Entry({
   entry,
-  reversed,
   isBrief,
   onUndo,
 }: {
   readonly entry: HistoryEntry;
-  readonly reversed?: number | undefined;
   readonly isBrief: boolean;
   readonly onUndo: () => void;
 }) {
   const { version, time, author, changed, records = [], undo } = entry;
   const [isOpen, setOpen] = useState(!isBrief);
   const offersUndo = useMayUndo(entry);
-  const sentence = <bdi>{describeVersion(entry, reversed)}</bdi>;
+  const sentence = <bdi>{describeVersion(entry)}</bdi>;
   return (
     <li aria-label={`Version ${version}`}>
       <div class="what">

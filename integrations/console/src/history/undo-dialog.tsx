@@ -1,8 +1,9 @@
 import { ROOT } from '@metad/kv-store/internal/portable';
-import type { HistoryEntry } from '@metad/metad-api/client';
+import { type HistoryEntry, MetadError, type WriteOptions } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { describeChangedBranches } from '../../../operator-shared/src/differences.ts';
-import { addressesOf, undoDifferences } from '../../../operator-shared/src/previews.ts';
+import { mayHaveApplied } from '../../../operator-shared/src/error-texts.ts';
+import { addressesOf, haveSameChanges, undoDifferences } from '../../../operator-shared/src/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Check } from '../parts/controls.tsx';
@@ -12,7 +13,7 @@ import { Failure, Loaded, messageOf, Notice, Warnings } from '../parts/notice.ts
 import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { NO_QUORUM } from '../state/use-change.ts';
-import { useRead } from '../state/use-read.ts';
+import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
 import { describeVersion } from './describe-version.ts';
@@ -35,8 +36,10 @@ export function UndoDialog({
   const { client, scopes, contact } = useSession();
   const { version } = listed;
   const [overrides, setOverrides] = useState<{ overwrite?: boolean; expose?: boolean }>({});
+  // Counts the reviews that a colleague's write has outdated.
+  const [round, setRound] = useState(0);
   const read = useRead(
-    JSON.stringify([version, overrides]),
+    JSON.stringify([version, overrides, round]),
     async (options) => {
       // The history of a path lists only a part of a version, but an undo reverses all of it.
       const entry = (await readEntry(client, version, options)) ?? listed;
@@ -55,17 +58,30 @@ export function UndoDialog({
         return { entry, preview: null, refusal };
       }
     },
-    { isCostly: true },
+    // The user agrees to overwrite the changes that the dialog shows, so they must not be replaced unnoticed.
+    overrides.overwrite ? ONCE : { isCostly: true },
   );
   const refusal = read.value?.refusal ?? null;
   const write = useWrite([version, overrides]);
-  const undo = async () => {
+  const sendIfAsShown = async (options: WriteOptions) => {
+    const shown = overrides.overwrite && read.value?.preview;
     if (
-      await write.send(`Undid version ${version}`, (options) =>
-        client.undo(version, { ...options, ...overrides }),
-      )
-    )
-      onClose();
+      shown &&
+      !haveSameChanges(shown, await client.dryRun.undo(version, { ...overrides, signal: options.signal }))
+    ) {
+      setRound(round + 1);
+      throw new MetadError(
+        'preconditionFailed',
+        'The undo would now overwrite other changes, which are shown above',
+        {
+          mayHaveApplied: mayHaveApplied(write.error),
+        },
+      );
+    }
+    return client.undo(version, { ...options, ...overrides });
+  };
+  const undo = async () => {
+    if (await write.send(`Undid version ${version}`, sendIfAsShown)) onClose();
   };
   const offersOverrides =
     isKind(refusal ?? write.error, 'preconditionFailed') || Object.keys(overrides).length > 0;

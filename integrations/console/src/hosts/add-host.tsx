@@ -1,17 +1,16 @@
 import { canonicalPath } from '@metad/kv-store/internal/portable';
 import { bootPathOf } from '@metad/kv-store/internal/vm/host-model';
-import type { MetadManageClient } from '@metad/metad-api/client';
 import {
   type HostMemberChanges,
   type HostMembers,
   mapMembers,
 } from '@metad/metad-api/internal/vm/host-members';
-import { grantDifferences, grantOf, NO_GRANT } from '../../../operator-shared/src/grant.ts';
+import { grantDifferences, NO_GRANT } from '../../../operator-shared/src/grant.ts';
 import { editGrant } from '../../../operator-shared/src/grant-edit.ts';
 import { withProfileKey } from '../../../operator-shared/src/hosts/profile-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
-import { changedKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
+import { changedKeys, MAPPING_HINT, mappingText, rebasedLines } from '../changes/mapping-text.ts';
 import { impliedNetworkHint, inImpliedNetwork } from '../networks/implied-network.ts';
 import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Check } from '../parts/controls.tsx';
@@ -19,26 +18,27 @@ import { Differences } from '../parts/differences.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
-import { Forbidden } from '../parts/notice.tsx';
+import { Failure, Forbidden } from '../parts/notice.tsx';
 import { PathCompletion } from '../parts/path-hints.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { hasScope, mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { ONCE, type ReadOptions, useRead } from '../state/use-read.ts';
+import { useRead } from '../state/use-read.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
-import { initialGrantOf, planHost } from './host-plans.ts';
+import { initialGrantOf, planHost, readPresentGrant } from './host-plans.ts';
 import { PROFILES_FIELD } from './profile-plans.ts';
 import { findRulePathFault } from './rule-edits.ts';
 
 const BLANK = { name: '', addresses: '', like: '', forbidden: '', userData: '' };
 /**
  * The unsaved form. `like` specifies a host to copy. Until the user types a tenant or profiles, the form shows those of
- * the copied host. Likewise, it shows the keys of the range that serves the linked address.
+ * the copied host. Likewise, it shows the keys that the first address has now. `keptKeys` is the text of those keys at the
+ * time when the user typed `keys`.
  */
 type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<
-    Record<keyof HostMembers | 'profiles' | 'keys', string>
+    Record<keyof HostMembers | 'profiles' | 'keys' | 'keptKeys', string>
   >;
 
 type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid' | 'network', string>>;
@@ -55,12 +55,6 @@ export function AddHostPage(given: AddHostParameters) {
       {hasScope(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs='the scope "rules"' />}
     </>
   );
-}
-
-async function readRangeOf(client: MetadManageClient, address: string, options: ReadOptions) {
-  const range = address && (await client.explain({ ip: address, limit: 1 }, options)).range;
-  const state = range ? await client.ranges.get(range, options) : null;
-  return state?.found ? state.value : null;
 }
 
 function Form({ address, like: linkedLike, name: linkedName, uuid, network }: AddHostParameters) {
@@ -82,13 +76,20 @@ function Form({ address, like: linkedLike, name: linkedName, uuid, network }: Ad
   const { userData, takesOver = false } = form;
   const added = wordsIn(form.addresses).map((typed) => inImpliedNetwork(typed, network));
   const like = form.like.trim();
-  const rangeRead = useRead(address, (options) => readRangeOf(client, address, options), ONCE);
-  const range = like === '' ? (rangeRead.value ?? null) : null;
-  // The key `node` always leads to the host's own data.
-  const mapping = new Map(
-    [...grantOf(range ?? { mapping: {}, rules: null }).mapping].filter(([key]) => key !== '/node'),
+  // Only the link "Make it a host" starts from what an address has now. The user may have typed another address since.
+  const source = address !== '' && like === '' ? (added[0] ?? '') : '';
+  const keptRead = useRead(
+    source,
+    async (options) => (source === '' ? null : readPresentGrant(source, client, options)),
+    {
+      keepsLast: true,
+    },
   );
-  const keysText = form.keys ?? mappingText({ mapping });
+  const kept = keptRead.value ?? null;
+  // The key `node` always leads to the host's own data.
+  const mapping = new Map([...(kept?.mapping ?? [])].filter(([key]) => key !== '/node'));
+  const keptKeys = mappingText({ mapping });
+  const keysText = rebasedLines(form.keys ?? '', { from: form.keptKeys ?? '', to: keptKeys });
   const { keys, fault } = changedKeys(mapping, keysText);
   const { value: original } = useRead(like, async (options) => {
     if (like === '' || like.length > MAX_NAME_CHARACTERS) return null;
@@ -122,7 +123,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid, network }: Ad
     .flatMap((line) => line.trim() || []);
   const newHost = {
     like,
-    range,
+    kept,
     members: mapMembers((_, member) => texts[member]?.trim() || undefined) as HostMemberChanges,
     forbiddenPaths: paths.map(canonicalPath),
   };
@@ -136,7 +137,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid, network }: Ad
       <FormCard
         title="The new host"
         isChanged={draft !== null}
-        isComplete={name !== '' && added.length > 0 && !rangeRead.isOutdated}
+        isComplete={name !== '' && added.length > 0 && !keptRead.isOutdated && keptRead.value !== undefined}
         review={{
           title: `Add ${name}?`,
           words: ['Add the host', 'Added the host'],
@@ -205,12 +206,13 @@ function Form({ address, like: linkedLike, name: linkedName, uuid, network }: Ad
         <MappingField
           label="More keys in /self"
           placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}
-          hint={`${range ? `The host keeps these keys and the rules of the range ${range.range}.` : 'Optional.'} ${MAPPING_HINT}`}
+          hint={`${kept ? `The host keeps these keys and the rules of ${kept.range ? `the range ${kept.range}` : kept.address}.` : 'Optional.'} ${MAPPING_HINT}`}
           fault={fault}
           rows={3}
           value={keysText}
-          onInput={(text) => setDraft({ ...form, keys: text })}
+          onInput={(text) => setDraft({ ...form, keys: text, keptKeys })}
         />
+        <Failure error={keptRead.error} />
         <PathCompletion text={form.forbidden}>
           <Field
             label="Forbidden paths"
@@ -233,7 +235,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid, network }: Ad
                 name,
                 NO_GRANT,
                 withProfileKey(
-                  editGrant(initialGrantOf(name, original ?? null, range), {
+                  editGrant(initialGrantOf(name, original ?? null, kept), {
                     path: keys,
                     forbid: newHost.forbiddenPaths,
                   }),

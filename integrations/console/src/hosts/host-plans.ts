@@ -6,9 +6,15 @@ import {
   MAX_HOST_ADDRESSES,
   MAX_HOST_PROFILES,
 } from '@metad/kv-store/internal/vm/host-model';
-import type { ManagedHost, ManagedRange } from '@metad/metad-api/client';
+import type { ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import type { HostMemberChanges } from '@metad/metad-api/internal/vm/host-members';
-import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../../operator-shared/src/grant.ts';
+import {
+  fromStored,
+  type Grant,
+  grantForNewAddress,
+  grantOf,
+  isEmpty,
+} from '../../../operator-shared/src/grant.ts';
 import { editGrant, type MappingKeyEdit } from '../../../operator-shared/src/grant-edit.ts';
 import { warningsOfEmptyBoot } from '../../../operator-shared/src/hosts/held-networks.ts';
 import {
@@ -27,6 +33,8 @@ import { deletionOf } from '../../../operator-shared/src/values.ts';
 import { conflictsOfKeys } from '../changes/mapping-text.ts';
 import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
 import type { Plan, PlanContext } from '../changes/review.tsx';
+import { isKind } from '../state/session.ts';
+import type { ReadOptions } from '../state/use-read.ts';
 import { copyGrant } from './copy-grant.ts';
 
 // Turns the host forms into batches for `Review`. This file reads the present state and applies the user's changes to
@@ -44,12 +52,17 @@ export interface HostWhenOpened {
   readonly merge?: boolean | undefined;
 }
 
+/** What an address without a host reads now: its own mapping and rules, or those of its range. */
+export interface PresentGrant extends AddressGrant {
+  readonly range: string | null;
+}
+
 /** The fields that only the form of a new host has. */
 export interface NewHostOptions {
   /** The name of the template: the host whose mapping, rules and session mode are copied. Empty for none. */
   readonly like: string;
-  /** The range whose mapping and rules the host keeps, unless it has a template. */
-  readonly range: ManagedRange | null;
+  /** The mapping and the rules that the host keeps. Null if it has a template. */
+  readonly kept: PresentGrant | null;
   readonly members: HostMemberChanges;
   /** The paths of the data that the host must not read. Each gets a forbidding rule. */
   readonly forbiddenPaths: readonly string[];
@@ -84,6 +97,25 @@ export async function readHost(name: string, { client, signal }: PlanContext): P
   return state.found ? hostOf(state.value, state.version) : missingHost(name);
 }
 
+/** Reads what an address gets without a host. Null if it is invalid, has a host, or gets nothing. */
+export async function readPresentGrant(
+  typed: string,
+  client: MetadManageClient,
+  options: ReadOptions,
+): Promise<PresentGrant | null> {
+  const explained = await client.explain({ ip: typed, limit: 1 }, options).catch((error: unknown) => {
+    if (!isKind(error, 'invalid')) throw error;
+  });
+  if (explained === undefined || explained.host !== null) return null;
+  const { ip: address, range } = explained;
+  if (range !== null) {
+    const state = await client.ranges.get(range, options);
+    return state.found ? { address, range, ...grantOf(state.value) } : null;
+  }
+  const [own] = (await readAddressWithoutHost(address, { client, ...options })).addressGrants;
+  return own === undefined || isEmpty(own) ? null : { ...own, range };
+}
+
 /** Reads a host. Throws an error for the user if it is missing. */
 export async function readExisting(name: string, context: PlanContext): Promise<Host> {
   const host = await readHost(name, context);
@@ -107,14 +139,14 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const isNew = change.whenOpened === null;
   const before = await (isNew ? readHost : readExisting)(name, context);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
-  const { owners, alreadyOwned, ranges } = await readOwners(change, context);
+  const { owners, alreadyOwned } = await readOwners(change, context);
   const template = newHost?.like ? await readHost(newHost.like, context) : null;
   if (template?.record === null)
     throw new Error(`There is no host ${newHost?.like} to copy the settings from`);
   const edit = (grant: Grant) =>
     editGrant(grant, { path: mappingEdits, forbid: newHost?.forbiddenPaths ?? [] });
   const initialGrant = isNew
-    ? initialGrantOf(name, template?.record ?? null, newHost?.range ?? null)
+    ? initialGrantOf(name, template?.record ?? null, newHost?.kept ?? null)
     : undefined;
   // An address that the user has only spelt differently is both removed and added in the form. It stays.
   const removed = before.addressGrants.filter(
@@ -152,9 +184,6 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const bare = isBare ? [{ name, addresses: [...owners.keys()] }] : [];
   const warnings = [
     ...(await warningsOfEmptyBoot(bare, 'enter its user-data in the form', context)),
-    ...[...ranges]
-      .filter((range) => range !== newHost?.range?.range || 'node' in newHost.range.mapping)
-      .map((range) => `An address of this host no longer gets everything that the range ${range} provides.`),
     ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(grantsDiffer(addressGrants) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
     ...(template && grantsDiffer(template.addressGrants)
@@ -179,17 +208,13 @@ async function haveFiles(profiles: readonly string[], { client, signal }: PlanCo
 
 /**
  * Returns the grant with which a new host starts: a copy of the grant of the host `template`, or else the default. The
- * default maps the key `node` to `/nodes/NAME`. A host that leaves a `range` gets that key in addition
- * to the grant of the range.
+ * default maps the key `node` to `/nodes/NAME`. A host that keeps the grant of an address gets that key in
+ * addition.
  */
-export function initialGrantOf(
-  name: string,
-  template: ManagedHost | null,
-  range: ManagedRange | null,
-): Grant {
+export function initialGrantOf(name: string, template: ManagedHost | null, kept: Grant | null): Grant {
   if (template !== null) return copyGrant(grantOf(template), { original: template.name, name });
   const own = fromStored(defaultGrant(name));
-  return range === null ? own : editGrant(grantOf(range), { path: [...own.mapping] });
+  return kept === null ? own : editGrant(kept, { path: [...own.mapping] });
 }
 
 /**
@@ -220,32 +245,30 @@ function conflictsOf(
 /**
  * Reads the present owner of each added address. `owners` has every address that is new to this host, in the cluster's
  * spelling; the owner of a free address is an empty `Host`. `alreadyOwned` has the addresses that this host has already.
- * `ranges` has the ranges that serve the new addresses now. Throws if an address is taken, unless the user allows a takeover.
+ * Throws if an address is taken, unless the user allows a takeover or the host keeps the grant of that address.
  */
-async function readOwners({ name, added, takesOver }: HostEdit, context: PlanContext) {
+async function readOwners({ name, added, takesOver, newHost }: HostEdit, context: PlanContext) {
   if (added.length > MAX_HOST_ADDRESSES)
     throw new Error(`A host can have at most ${MAX_HOST_ADDRESSES} addresses`);
   const [owners, alreadyOwned] = [new Map<string, Host>(), new Set<string>()];
-  const ranges = new Set<string>();
   for (const typed of added) {
-    const {
-      ip: address,
-      host,
-      range,
-    } = await context.client.explain({ ip: typed, limit: 1 }, { signal: context.signal });
+    const { ip: address, host } = await context.client.explain(
+      { ip: typed, limit: 1 },
+      { signal: context.signal },
+    );
     if (host === name) {
       alreadyOwned.add(address);
       continue;
     }
     const owner = await (host ? readHost(host, context) : readAddressWithoutHost(address, context));
-    if (exists(owner) && !takesOver)
+    const isKept = host === null && address === newHost?.kept?.address;
+    if (exists(owner) && !takesOver && !isKept)
       throw new Error(
         `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or select the option to take addresses from their present owners`,
       );
     owners.set(address, owner);
-    if (range !== null) ranges.add(range);
   }
-  return { owners, alreadyOwned, ranges };
+  return { owners, alreadyOwned };
 }
 
 const MAX_NAMED_READERS = 5;

@@ -28,6 +28,8 @@ interface Draft {
   readonly rules: Grant['rules'];
   /** The path of the next rule. */
   readonly typed: string;
+  /** Whether the user has agreed that these rules give access to another tenant. */
+  readonly expose?: true | undefined;
 }
 
 interface RulesOwner {
@@ -129,16 +131,16 @@ export function RulesEditor({ draft, ...rest }: RulesEditing) {
 
 function Editor({ host, version, grant, draft, setDraft }: RulesEditing & { readonly draft: Draft }) {
   const { client } = useSession();
-  const { base, rules } = draft;
+  const { base, rules, expose } = draft;
   const typed = draft.typed.trim();
-  const write = useWrite([rules, version]);
+  const write = useWrite([rules, version, expose]);
   const after = { ...grant, rules };
   const pathFault = findRulePathFault(typed);
   const hasValidPath = pathFault === null;
   const input = useRef<HTMLInputElement>(null);
   const change = (parts: Partial<Draft>): void => {
     write.clear();
-    setDraft({ ...draft, ...parts });
+    setDraft({ ...draft, expose: undefined, ...parts });
     // The pressed button is now gone or disabled, and would lose the focus.
     input.current?.focus();
   };
@@ -152,10 +154,14 @@ function Editor({ host, version, grant, draft, setDraft }: RulesEditing & { read
   useLateSuccess(write, isUnchanged, () => setDraft(null));
   useFocusReturn();
   useLayoutEffect(() => input.current?.focus(), []);
+  const path = `/${host.name}`;
+  const batch = {
+    if: [{ tree: 'host', path, version } as const],
+    do: [{ patch: targetOf('/v1/hosts', path), value: { rules: grantDocument(after).rules } }],
+    expose,
+  };
   const save = async () => {
-    const isDone = await write.send('Saved the rules', (options) =>
-      client.hosts.patch(host.name, { rules }, { ...options, onlyIf: { version } }),
-    );
+    const isDone = await write.send('Saved the rules', (options) => client.batch(batch, options));
     if (isDone) setDraft(null);
   };
   return (
@@ -208,18 +214,7 @@ function Editor({ host, version, grant, draft, setDraft }: RulesEditing & { read
             These are the host's current rules. Add or remove a rule to preview how its access changes.
           </p>
         )}
-        {canSave && (
-          <Reach
-            batch={{
-              do: [
-                {
-                  patch: targetOf('/v1/hosts', `/${host.name}`),
-                  value: { rules: grantDocument(after).rules },
-                },
-              ],
-            }}
-          />
-        )}
+        {canSave && <Reach batch={batch} onExpose={(checked) => change({ expose: checked || undefined })} />}
         {/* Other addresses, or released ones that may come back, have other mappings or rules than the first. */}
         {(hasDifferingAddresses(host) || host.next !== undefined) && (
           <Notice tone="warn" title="All addresses of this host get these rules." />

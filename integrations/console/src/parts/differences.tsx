@@ -4,7 +4,7 @@ import { type Difference, isSecret, signOf } from '../../../operator-shared/src/
 import { plural, ruleText } from '../../../operator-shared/src/text.ts';
 import { labelOf } from '../state/wording.ts';
 import { Secret } from './secret.tsx';
-import { printableLines, Text } from './text.tsx';
+import { printableLines, Text, withFinalSpaceShown } from './text.tsx';
 
 /** Longer values are compared line by line, and shown in full. */
 const MAX_INLINE_CHARACTERS = 120;
@@ -128,7 +128,7 @@ function Lines({
     <div class="lines">
       {shown.map((line, i) => (
         <div key={i} class={LINE_CLASSES[line.charAt(0)] ?? 'muted'}>
-          {`${line.charAt(0)} ${printableLines(line.slice(1, width))}${line.length > width ? '…' : ''}`}
+          {`${line.charAt(0)} ${withFinalSpaceShown(printableLines(line.slice(1, width)) + (line.length > width ? '…' : ''))}`}
         </div>
       ))}
       {isCut && lines.length <= max ? (

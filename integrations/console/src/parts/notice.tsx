@@ -111,9 +111,7 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
     <Notice tone="warn" title={title ?? plural(of.length, 'warning')}>
       <Secret of={of.join()}>
         {of.map((warning) => (
-          <p key={warning} class="warning">
-            {asSentence(warning)}
-          </p>
+          <p key={warning}>{asSentence(warning)}</p>
         ))}
       </Secret>
     </Notice>

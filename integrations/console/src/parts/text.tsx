@@ -26,9 +26,14 @@ export function shortened(text: string, max = MAX_LINE_CHARACTERS): string {
   return text.length > max ? `${printable(text.slice(0, max))}…` : printable(text);
 }
 
+/** Shows a space at the end of a text, which is otherwise invisible, like a control character. */
+export function withFinalSpaceShown(text: string): string {
+  return text.replace(/\s$/, (space) => `\\u{${space.charCodeAt(0).toString(16)}}`);
+}
+
 /** Untrusted text on one line, optionally as a link. */
 export function Text({ of, link }: { readonly of: string; readonly link?: string | undefined }) {
-  const text = shortened(of);
+  const text = withFinalSpaceShown(shortened(of));
   const style = text.length <= MAX_UNBROKEN_CHARACTERS ? 'mono short' : 'mono';
   const shown = of === '' ? <span class="muted">(empty)</span> : <bdi class={style}>{text}</bdi>;
   return link === undefined ? shown : <a href={link}>{shown}</a>;

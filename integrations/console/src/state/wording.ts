@@ -1,4 +1,4 @@
-import type { Warned } from '@metad/metad-api/client';
+import type { Remedy, Warned } from '@metad/metad-api/client';
 import { HOST_MEMBERS } from '@metad/metad-api/internal/vm/host-members';
 import { NETWORK_SETTINGS } from '@metad/metad-api/internal/vm/network-settings';
 import type { Difference } from '../../../operator-shared/src/differences.ts';
@@ -15,13 +15,15 @@ import {
 const REMEDIES: RemedyTexts = {
   takeOver: 'remove the address from its current owner first, or take it over',
   takeData: 'choose below whether to hand the data over',
-  exposeTenant: 'to allow that, use metadctl with --expose',
+  exposeTenant: 'choose below whether to allow that',
   overwrite: 'choose below whether to overwrite the later change',
   expose: 'check those later changes, then choose below whether to restore the data',
   readHistory: '',
   useRange: 'you can add a range on the Networks page',
   sessionOff: 'turn its session tokens off',
 };
+
+export const EXPOSE_LABEL = 'Allow this access to the data of another tenant';
 
 /**
  * Messages leave out the names of these parameters: the user has typed their values into a field, and never saw the
@@ -45,6 +47,11 @@ export function errorText(error: unknown): string {
   if (details === null) return withFormLabel(error.message);
   const { parameter = '', ...withoutParameter } = details;
   return withFormLabel(textOf(TYPED_PARAMETERS.has(parameter) ? withoutParameter : details, REMEDIES));
+}
+
+/** Whether a refusal offers this remedy. */
+export function hasRemedy(error: unknown, remedy: Remedy): boolean {
+  return error instanceof Error && detailsOf(error)?.remedy === remedy;
 }
 
 /** Rewords `invalid json: "maxLag": expected null, or …` for a user who has filled in a form, and never saw the JSON. */

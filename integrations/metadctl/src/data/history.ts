@@ -3,15 +3,15 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { describeChangedBranches, differencesIn } from '../../../operator-shared/src/differences.ts';
 import { type RemedyTexts, refusalText } from '../../../operator-shared/src/error-texts.ts';
 import { hasInheritedTime } from '../../../operator-shared/src/history-time.ts';
-import { undoDifferences } from '../../../operator-shared/src/previews.ts';
+import { haveSameChanges, undoDifferences } from '../../../operator-shared/src/previews.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
-import { notFound, onStatus } from '../framework/command-error.ts';
+import { conflict, notFound, onStatus } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { awaitPreview } from '../framework/preview.ts';
 import { formatReachReport, reachReportOf } from '../framework/reach.ts';
-import { joinWarnings, undoAdvice } from '../framework/write.ts';
+import { CHANGED_MEANWHILE, joinWarnings, undoAdvice } from '../framework/write.ts';
 
 /** How many changes `history` shows for one version. `diff` shows more. */
 const MAX_SHOWN = 6;
@@ -127,6 +127,10 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
       value: () => String(version),
     });
   if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
+  if (!flags.yes && how.overwrite && preview !== null) {
+    const current = await withAdvice(client.dryRun.undo(version, how));
+    if (!haveSameChanges(preview, current)) throw conflict(CHANGED_MEANWHILE);
+  }
   const undone = await withAdvice(client.undo(version, how));
   const all = joinWarnings(warnings, [undone]);
   all.slice(warnings.length).forEach(warn);

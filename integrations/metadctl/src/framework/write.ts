@@ -67,7 +67,7 @@ const MAX_REMOVED_UNASKED = 100;
  */
 const MAX_ATTEMPTS = 100;
 const PAUSE_MS = { first: 10, longest: 500 };
-const CHANGED_MEANWHILE =
+export const CHANGED_MEANWHILE =
   'somebody else has changed the same data in the meantime, so nothing was written; run the command again';
 
 export function writeCommand(name: string, description: string): ManageCommand {

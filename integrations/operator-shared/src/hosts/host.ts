@@ -81,11 +81,15 @@ export function networksAfterMove(host: Host, address: string): readonly string[
 /** Reads the mapping and rules of one address, as if it belonged to no host. */
 export async function readAddressWithoutHost(
   address: string,
-  { client, signal }: { readonly client: MetadManageClient; readonly signal: AbortSignal },
+  {
+    client,
+    signal,
+    consistency,
+  }: { readonly client: MetadManageClient; readonly signal: AbortSignal; readonly consistency?: 'local' },
 ): Promise<Host> {
   const path = `/${address}`;
-  const mappingRead = await client.mapping.get(path, { signal });
-  const rulesRead = await client.rules.get({ hosts: [address], signal });
+  const mappingRead = await client.mapping.get(path, { signal, consistency });
+  const rulesRead = await client.rules.get({ hosts: [address], signal, consistency });
   const mapping = mappingRead.found && typeof mappingRead.value === 'object' ? mappingRead.value : {};
   const grant = grantOf({ mapping, rules: Object.values(rulesRead.rules)[0] ?? null });
   const conditions: BatchCondition[] = [

@@ -1,128 +1,168 @@
-import { type Grant, type Preview, ROOT } from '@metad/kv-store/internal';
+import type { Operations } from '@metad/kv-store';
+import { type Preview, ROOT } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/portable';
-import type { AccessChange, HostAccess } from '@metad/kv-store/internal/vm';
+import type { HostAccess } from '@metad/kv-store/internal/vm';
 import type { AccessEffect, ValueList } from '../../../client/dry-runs.ts';
+import { isAdministrative } from '../../../core/manage/base/permissions.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';
-import { LeafReader } from '../../../core/view/leaf-reader.ts';
+import { type LeafPages, LeafReader } from '../../../core/view/leaf-reader.ts';
+import { readableLeaves } from '../../../core/view/readable-leaves.ts';
 import { describeRules } from '../../../core/view/rule-keys.ts';
 import { entitlementOfGrant } from '../readers/candidates.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter, GrantSource } from './access-state.ts';
-import { grantsDiffer } from './reached-clients.ts';
 
-/** The maximum number of changed grants that are compared. */
+// Compares what each address reads now with what it would read after a write. It does not matter whether the access
+// comes from a host, from the address's own mapping or from a range, so a change from one source to another is covered.
+
+/** The maximum number of hosts, addresses and ranges whose values are compared. */
 const MAX_COMPARED = 20;
 const MAX_LISTED_PATHS = 50;
-/** The search for the gains of one grant ends after this many values, and so does that for its losses. */
+/** The search for the gains of one client ends after this many values, and so does that for its losses. */
 const MAX_CHECKED_VALUES = 10_000;
 
 const NO_ACCESS = Access.ofRules([]);
 
-/** The grant of one host, address or range, before and after the write. */
-interface Comparison extends Pick<AccessEffect, 'host' | 'address' | 'range'> {
-  readonly before: GrantSource;
-  readonly after: GrantSource;
+/** What gives a host, an address or a range its access, before and after the write. */
+interface Comparison<Source> extends Pick<AccessEffect, 'host' | 'address' | 'range'> {
+  readonly before: Source;
+  readonly after: Source;
 }
 
 export interface Effects {
   readonly effects: readonly AccessEffect[];
-  /** Whether more grants change than were compared. */
+  /** Whether more clients may gain or lose values than were compared. */
   readonly effectsTruncated: boolean;
 }
 
-/**
- * Lists, for each host, address and range whose grant changes, the present values to which it would gain and lose
- * access.
- */
-export function* findEffects(scan: Scan, states: BeforeAndAfter, { access }: Preview): Steps<Effects> {
+/** Lists, for each host, address and range whose access changes, the present values that it would gain and lose. */
+export function* findEffects(
+  scan: Scan,
+  states: BeforeAndAfter,
+  preview: Preview,
+  operations: Operations,
+): Steps<Effects> {
+  const deleted = new Set(
+    preview.changes.flatMap(({ kind, path, after }) => (kind === 'data' && after === null ? path : [])),
+  );
   const effects: AccessEffect[] = [];
   let compared = 0;
-  // Ranges come first, so that the limit does not leave them out: a range usually serves the most guests.
-  for (const isRange of [true, false]) {
-    for (const change of access) {
-      if ((change.type === 'range') !== isRange) continue;
-      for (const { before, after, ...who } of comparisonsOf(change, states)) {
-        if (isAlike(before, after)) continue;
-        if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
-        const [old, next] = [accessOf(before), accessOf(after)];
-        const [gains, losses] = [
-          yield* findAllowedOnlyBy(scan, next, old),
-          yield* findAllowedOnlyBy(scan, old, next),
-        ];
-        if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
-          effects.push({ ...who, gains, losses });
-      }
-      if (scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
+  for (const group of groupsToCompare(states, preview)) {
+    for (const { before, after, ...who } of yield* compileGroup(scan, group)) {
+      if (readAlike(before, after)) continue;
+      if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
+      const gains = yield* findReadOnlyBy(scan, after, before, deleted);
+      const losses = yield* findReadOnlyBy(scan, before, after, null);
+      if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
+        effects.push({ ...who, gains, losses });
     }
   }
-  return { effects, effectsTruncated: false };
-}
-
-function comparisonsOf(change: AccessChange, { before, after }: BeforeAndAfter): Comparison[] {
-  // A removed host loses everything, which needs no list.
-  if (change.type === 'host') return change.after === null ? [] : comparisonsOfHost(change);
-  if (change.type !== 'range' && change.type !== 'client') return [];
-  const { name } = change;
-  const isRange = change.type === 'range';
-  // An address that leaves its host gets no comparison of its own. Only the host is compared.
-  if (!isRange && before.hostOf(name) !== null && after.hostOf(name) === null) return [];
-  const [old = { grant: NO_GRANT }, next = { grant: NO_GRANT }] = [before, after].map(
-    (state) => (isRange ? state.grantSourceOfRange(name) : state.grantSourceOf(name)) ?? undefined,
-  );
-  const who = isRange
-    ? { host: null, address: null, range: name }
-    : { host: after.hostOf(name), address: name, range: null };
-  return [{ ...who, before: old, after: next }];
+  // The preview of a write that is too large to be undone does not have its changes of access.
+  const isUnknown = preview.access.some(({ type }) => type === 'unknown') && isAdministrative(operations);
+  return { effects, effectsTruncated: isUnknown };
 }
 
 /**
- * If all addresses of a host change alike, they make one comparison. A new address is compared with the host's earlier
- * grant.
+ * Yields the clients that the write may affect. The addresses of a changed host form one group. Because of
+ * `MAX_COMPARED`, the groups that are hardest to foresee come first: a range usually serves the most guests, and an
+ * address that leaves its host may fall back to a range.
  */
-function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type: 'host' }>): Comparison[] {
-  // A host without an address keeps a `parked` grant for its next one.
-  const firstOf = (host: HostAccess | null): Grant => host?.addresses[0]?.[1] ?? host?.parked ?? NO_GRANT;
-  const old = new Map(before?.addresses);
-  const who = { host: name, address: null, range: null };
-  const pairOf = (from: Grant, to: Grant) => ({
-    before: { grant: from, profiles: before?.profiles },
-    after: { grant: to, profiles: after?.profiles },
-  });
-  const all = (after?.addresses ?? []).map(([address, grant]) => ({
-    ...who,
+function* groupsToCompare(
+  { before, after }: BeforeAndAfter,
+  { access }: Preview,
+): Generator<Comparison<GrantSource | null>[]> {
+  for (const { name: range } of access.filter((change) => change.type === 'range')) {
+    const sources = { before: before.grantSourceOfRange(range), after: after.grantSourceOfRange(range) };
+    yield [{ host: null, address: null, range, ...sources }];
+  }
+  const ofAddress = (address: string): Comparison<GrantSource | null> => ({
+    host: after.hostOf(address),
     address,
-    ...pairOf(old.get(address) ?? firstOf(before), grant),
-  }));
-  const [first = pairOf(firstOf(before), firstOf(after))] = all;
-  const allChangeAlike = all.every(
-    (one) => isAlike(one.before, first.before) && isAlike(one.after, first.after),
+    range: null,
+    before: before.grantSourceOf(address),
+    after: after.grantSourceOf(address),
+  });
+  const hosts = access.filter((change) => change.type === 'host');
+  const hostNames = new Set<string | null>(hosts.map(({ name }) => name));
+  const losingEverything: Comparison<GrantSource | null>[] = [];
+  for (const [address, { host }] of after.changedClients) {
+    if (hostNames.has(host)) continue;
+    const comparison = ofAddress(address);
+    if (comparison.after === null) losingEverything.push(comparison);
+    yield comparison.after === null ? [] : [comparison];
+  }
+  for (const { name: host, before: old, after: next } of hosts) {
+    if (next === null) continue;
+    yield next.addresses.length > 0
+      ? next.addresses.map(([address]) => ofAddress(address))
+      : [{ host, address: null, range: null, before: old && firstSourceOf(old), after: firstSourceOf(next) }];
+  }
+  for (const comparison of losingEverything) yield [comparison];
+}
+
+/** A host without an address keeps a `parked` grant for its next one. */
+function firstSourceOf({ addresses, parked, profiles }: HostAccess): GrantSource {
+  return { grant: addresses[0]?.[1] ?? parked ?? NO_GRANT, profiles };
+}
+
+/** Compiles the grants of a group. If all addresses of a host change alike, the result has one item for the host. */
+function* compileGroup(
+  { meter }: Scan,
+  group: readonly Comparison<GrantSource | null>[],
+): Steps<Comparison<Access>[]> {
+  const all: Comparison<Access>[] = [];
+  for (const one of group) {
+    all.push({ ...one, before: accessOf(one.before), after: accessOf(one.after) });
+    const rules = (one.before?.grant.rules?.length ?? 0) + (one.after?.grant.rules?.length ?? 0);
+    if (meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST + rules)) yield;
+  }
+  if (meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
+  const [first] = all;
+  if (first === undefined || first.host === null) return all;
+  const isAlike = all.every(
+    (one) => readAlike(one.before, first.before) && readAlike(one.after, first.after),
   );
-  return allChangeAlike ? [{ ...first, ...who }] : all;
+  return isAlike ? [{ ...first, address: null }] : all;
 }
 
-function isAlike(one: GrantSource, other: GrantSource): boolean {
-  return !grantsDiffer(one.grant, other.grant) && one.profiles?.join() === other.profiles?.join();
+function accessOf(source: GrantSource | null): Access {
+  const { grant = null, ...origin } = source ?? {};
+  return entitlementOfGrant(grant, origin).access ?? NO_ACCESS;
 }
 
-function accessOf({ grant, profiles }: GrantSource): Access {
-  return entitlementOfGrant(grant, { profiles }).access ?? NO_ACCESS;
+/** Whether both read the same values at and below a path. The response cache of guests uses the same test. */
+function readAlike(one: Access, other: Access, path = ROOT): boolean {
+  return describeRules(one.match(path)) === describeRules(other.match(path));
 }
 
-/** Lists the values that `one` allows and `other` does not. */
-function* findAllowedOnlyBy({ view }: Scan, one: Access, other: Access): Steps<ValueList> {
-  const reader = new LeafReader(view, { maxLeaves: 0, maxBytes: 0 });
+/** Lists the values that `one` reads and `other` does not, except for those in `without`. */
+function* findReadOnlyBy(
+  { view }: Scan,
+  one: Access,
+  other: Access,
+  without: ReadonlySet<string> | null,
+): Steps<ValueList> {
+  let [count, checked, exact] = [0, 0, true];
+  // Forbidden values count against the limit too, because a rule with a wildcard may match none of a large branch.
+  const limitedView: LeafPages = {
+    leavesPage(tree, path, position) {
+      const page = exact ? view.leavesPage(tree, path, position) : [];
+      const allowed = page.slice(0, MAX_CHECKED_VALUES - checked);
+      checked += allowed.length;
+      exact &&= allowed.length === page.length;
+      return allowed;
+    },
+  };
+  const reader = new LeafReader(limitedView, { maxLeaves: 0, maxBytes: 0 }, without);
   const paths: string[] = [];
-  let [count, checked] = [0, 0];
   const until = (leaf: string): boolean => {
-    if (++checked > MAX_CHECKED_VALUES) return true;
-    if (one.allows(leaf) && !other.allows(leaf) && ++count <= MAX_LISTED_PATHS) paths.push(leaf);
+    if (!other.allows(leaf) && ++count <= MAX_LISTED_PATHS) paths.push(leaf);
     return false;
   };
   for (const path of one.searchPaths(ROOT)) {
-    if (other.allowsAllBelow(path) === true) continue;
-    if (describeRules(one.match(path)) === describeRules(other.match(path))) continue;
-    yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
+    if (other.allowsAllBelow(path) === true || readAlike(one, other, path)) continue;
+    yield* readableLeaves(reader, one, { path, as: '', until });
   }
-  return { count, paths: paths.sort(), exact: checked <= MAX_CHECKED_VALUES };
+  return { count, paths: paths.sort(), exact };
 }

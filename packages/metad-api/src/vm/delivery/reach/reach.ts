@@ -67,7 +67,7 @@ function* findReach(
       refused: refused.count,
       refusedExact: refused.isCountExact && areAccessChangesKnown,
     },
-    ...(yield* findEffects(scan, states, preview)),
+    ...(yield* findEffects(scan, states, preview, operations)),
     emptyTargets,
     warnings: [...refused.warnings(), ...emptyTargets.map(describeEmpty)],
   };

@@ -174,16 +174,18 @@ async function answersOf(node: ObservedNode, { client, usesToken, proxy, paths }
   return answers;
 }
 
-/** The paths of the data in the answer to `/`. */
-function valuesIn(tree: unknown, path = ''): string[] {
-  if (typeof tree === 'string') return [path];
-  return Object.entries(Object(tree)).flatMap(([name, below]) =>
-    path + name === 'self' ? [] : valuesIn(below, `${path}/${name}`),
+/** The values that each client reads, whatever its session token and its proxy. */
+function valuesByClient(node: ObservedNode): Promise<string[][]> {
+  return Promise.all(
+    CLIENTS.map(async (client) => {
+      const response = await node.manage('GET', `/v1/preview?ip=${client}`);
+      return (await response.text()).match(/^\/(?!self\/)\S+(?=\t)/gm) ?? [];
+    }),
   );
 }
 
 test('a preview counts exactly the guests that are then refused, and reaches all whose answers change', async () => {
-  const seen = { refused: 0, effects: 0 };
+  const seen = { refused: 0, effects: 0, newOwners: 0 };
   const writes = fc.array(write, { minLength: 10, maxLength: 10 });
   const property = fc.property(guests, writes, async (all, list) => {
     const node = await fleet();
@@ -202,6 +204,7 @@ test('a preview counts exactly the guests that are then refused, and reaches all
       const tried = await node.manage(method, `/v1/${route}-preview${below}?reach=true`, body);
       if (!tried.ok) continue;
       const { reach, effects = [] } = (await tried.json()) as WritePreview;
+      const valuesBefore = await valuesByClient(node);
       await node.write(method, `/v1/${route}${below}`, body);
       const after = await readAll();
       const story = `${method} ${route}${below} ${JSON.stringify(body)}`;
@@ -225,11 +228,16 @@ test('a preview counts exactly the guests that are then refused, and reaches all
 
       // Gains and losses are about the present values.
       const isOfAccess = route !== 'undo' && !story.includes('/v1/data');
-      for (const [i, { client }] of all.entries()) {
-        const [old, next] = [before[i]?.[0], after[i]?.[0]];
-        if (!isOfAccess || !old || !next || hosts[i] === undefined || hosts[i] !== newHosts[i]) continue;
-        const [had, has] = [valuesIn(JSON.parse(old)), valuesIn(JSON.parse(next))];
-        const effect = effects.find((one) => one.host === hosts[i] && (one.address ?? client) === client);
+      const valuesAfter = await valuesByClient(node);
+      for (const [i, client] of CLIENTS.entries()) {
+        const [had = [], has = []] = [valuesBefore[i], valuesAfter[i]];
+        const effect = effects.find(({ host, address }) =>
+          address ? address === client : host === newHosts[i],
+        );
+        // The effect of a range stands for the addresses that it serves.
+        const mayFollowRange = (hosts[i] ?? newHosts[i]) === undefined && story.includes('/v1/ranges');
+        if (!isOfAccess || mayFollowRange) continue;
+        seen.newOwners += Number(effect !== undefined && hosts[i] !== newHosts[i]);
         expect([effect?.gains.paths ?? [], effect?.losses.paths ?? []], `${client}: ${story}`).toEqual([
           has.filter((path) => !had.includes(path)).sort(),
           had.filter((path) => !has.includes(path)).sort(),
@@ -242,4 +250,5 @@ test('a preview counts exactly the guests that are then refused, and reaches all
   await fc.assert(property, RUNS);
   expect(seen.refused).toBeGreaterThan(RUNS.numRuns);
   expect(seen.effects).toBeGreaterThan(RUNS.numRuns / 5);
+  expect(seen.newOwners).toBeGreaterThan(RUNS.numRuns / 5);
 });

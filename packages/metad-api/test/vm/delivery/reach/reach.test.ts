@@ -226,6 +226,33 @@ test('a new mapping shows its gains and losses, and warns of a target without da
   expect((await batch(node, put, added, { put: '/v1/data/tenats/c', value: 'z' })).warnings).toEqual([]);
 });
 
+test('an address is compared with what it reads now, whether from a host, a range or its own mapping', async () => {
+  const node = await shop();
+  await node.write('PUT', '/v1/hosts/in', { addresses: ['10.0.8.1@red'], mapping: { a: '/tenants/a' } });
+  await node.write('PUT', '/v1/mapping/10.0.0.9', { b: '/tenants/b' });
+  const effectsOf = async (...operations: object[]) =>
+    (await batch(node, ...operations)).effects?.map(
+      ({ host, address, gains, losses }) => `${host} ${address} +${gains.paths} -${losses.paths}`,
+    );
+  const fallsBack = 'null 10.0.8.1@red +/roles/web/port -/tenants/a';
+  expect(await effectsOf({ delete: '/v1/hosts/in' })).toEqual([fallsBack]);
+  expect(await effectsOf({ patch: '/v1/hosts/in', value: { addresses: ['10.0.8.2@red'] } })).toEqual([
+    fallsBack,
+    'in null +/tenants/a -/roles/web/port',
+  ]);
+  const value = { addresses: ['10.0.0.9'], takeOver: true };
+  expect(await effectsOf({ put: '/v1/hosts/own', value })).toEqual(['own null + -/tenants/b']);
+  // Nobody gains a value that the same write deletes.
+  expect(await effectsOf({ delete: '/v1/hosts/in' }, { delete: '/v1/data/roles' })).toEqual([
+    'null 10.0.8.1@red + -/tenants/a',
+  ]);
+  const others = Array.from({ length: 20 }, (_, n) => `a-${n}`);
+  for (const [n, name] of others.entries()) await node.addWeb(name, `10.0.1.${n}`);
+  expect(await effectsOf(...[...others, 'in'].map((name) => ({ delete: `/v1/hosts/${name}` })))).toContain(
+    fallsBack,
+  );
+});
+
 test('the lists of gains are bounded', async () => {
   const node = await shop();
   const leaves = Array.from({ length: 10_001 }, (_, n) => [`/large/${n}`, ''] as const);
@@ -236,6 +263,11 @@ test('the lists of gains are bounded', async () => {
   });
   const [effect] = (await batch(node, rangeOf(0, '/large'))).effects ?? [];
   expect(effect?.gains).toMatchObject({ count: 10_000, paths: { length: 50 }, exact: false });
+  const matchingNothing = {
+    put: '/v1/ranges/10.2.0.0/24',
+    value: { mapping: {}, rules: [{ path: '/large/*/none', mode: 1 }] },
+  };
+  expect((await batch(node, matchingNothing)).effects).toMatchObject([{ gains: { count: 0, exact: false } }]);
   const many = await batch(node, ...Array.from({ length: 21 }, (_, n) => rangeOf(n, '/tenants')));
   expect(many).toMatchObject({ effects: { length: 20 }, effectsTruncated: true });
 });
