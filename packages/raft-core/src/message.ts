@@ -112,6 +112,25 @@ export interface ReadIndexResponse extends Envelope {
    * must then be requested again.
    */
   readonly index: LogIndex | null;
+  readonly note?: LeaderNote;
+}
+
+/**
+ * What the leader's driver may add to a read index, for readers that depend on only some entries. The core passes it on
+ * in `Ready.reads`, and does not use it.
+ */
+export interface LeaderNote {
+  /** The leader has applied the log up to this index. */
+  readonly applied: LogIndex;
+  /** The last of the applied entries on which those readers depend. */
+  readonly required: LogIndex;
+}
+
+/** A read that may be served once `index` is applied. */
+export interface ConfirmedRead {
+  readonly id: ReadId;
+  readonly index: LogIndex;
+  readonly note?: LeaderNote;
 }
 
 export type Message =

@@ -107,7 +107,12 @@ export function handleReadIndexResponse(state: RaftState, response: ReadIndexRes
     if (read === undefined) continue;
     forwarding.forwardedReads.delete(travelling);
     if (response.index === null) outbox.droppedReads.push(read.id);
-    else outbox.reads.push({ id: read.id, index: response.index });
+    else
+      outbox.reads.push({
+        id: read.id,
+        index: response.index,
+        ...(response.note && { note: response.note }),
+      });
   }
 }
 

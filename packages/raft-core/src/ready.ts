@@ -1,6 +1,6 @@
 import type { Entry } from './entry.ts';
 import type { LogIndex, NodeId, Term } from './ids.ts';
-import type { Message, ReadId, SnapshotMeta } from './message.ts';
+import type { ConfirmedRead, Message, ReadId, SnapshotMeta } from './message.ts';
 
 /**
  * The state that a node must not lose in a crash. `committed` may be outdated: it only speeds up recovery.
@@ -47,8 +47,7 @@ export interface Ready {
   readonly messages: readonly Message[];
   /** Apply these in order. They are committed and, after the write above, on this node's disk. */
   readonly committed: readonly Entry[];
-  /** Reads that may be served once `index` is applied. */
-  readonly reads: readonly { readonly id: ReadId; readonly index: LogIndex }[];
+  readonly reads: readonly ConfirmedRead[];
   /**
    * Reads that got no read index: there is no leader, the leader changed or did not respond, or `maxPendingReads` was
    * reached. They may be requested again.

@@ -4,7 +4,7 @@ import type { RaftLog } from './log.ts';
 import type { Membership } from './membership.ts';
 import { isSoleVoter, isVotingDisk } from './membership.ts';
 import type { MembershipLog } from './membership-log.ts';
-import type { Message, ReadId, Round } from './message.ts';
+import type { ConfirmedRead, Message, ReadId, Round } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { HardState } from './ready.ts';
 import type { SyncTimer } from './sync-timer.ts';
@@ -45,7 +45,7 @@ export interface RaftState {
 export interface Outbox {
   early: Message[];
   messages: Message[];
-  reads: { readonly id: ReadId; readonly index: LogIndex }[];
+  reads: ConfirmedRead[];
   droppedReads: ReadId[];
 }
 

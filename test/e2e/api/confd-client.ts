@@ -119,7 +119,7 @@ export class ConfdClient {
     const connection = this.#current;
     const { signal } = this.#options;
     try {
-      const headers = { Accept: 'application/json' };
+      const headers = { Accept: 'application/json', 'User-Agent': 'Go-http-client/1.1' };
       return await send({ port: connection.port, path, headers, timeoutMs: NO_TIMEOUT_MS, signal });
     } catch (error) {
       if (!(error instanceof Error) || !('code' in error)) throw error;

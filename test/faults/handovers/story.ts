@@ -6,22 +6,38 @@ import { EXAMPLES, startProxy } from '../../harness/example-proxy.ts';
 import { macOf } from '../../harness/guest-fleet.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import type { DriftingClocks } from '../causes/drifting-clocks.ts';
 import { type FaultySite, LEARNER, VOTERS } from '../guests/site.ts';
 import { startInvited } from '../learner.ts';
 
 // In each round, all nodes know the current owners. Then one node becomes unable to learn more, and each address gets a
 // new owner. As soon as that is acknowledged, the new owner sends requests along its route to every node.
 
-export const FAULTS = ['partition', 'lost leader', 'pause', 'restart', 'removal', 'restore'] as const;
+export const FAULTS = [
+  'partition',
+  'lost leader',
+  'pause',
+  'restart',
+  'removal',
+  'restore',
+  'slow link',
+  'large write',
+  'suspend',
+  'slew',
+] as const;
+/** A slew includes a partition, and a suspend includes a pause. */
+export const SHORT_FAULTS = FAULTS.filter((fault) => !['partition', 'pause', 'large write'].includes(fault));
 const ROUTES = ['direct', 'nginx', 'haproxy', 'gateway'] as const;
 const METHODS = ['takeover', 'new host', 'new mapping'] as const;
 /** Each of these must have delivered a new owner's data at least once. */
 export const SERVED = ROUTES.flatMap((route) => METHODS.map((method) => `${route}, ${method}`));
 
 const INVITED = 5;
-const ALL = [...VOTERS, LEARNER, INVITED];
+export const ALL = [...VOTERS, LEARNER, INVITED];
 /** A fault lasts this long after the last acknowledgment, so that the requests reach the node before it recovers. */
 const LINGER_MS = 500;
+/** The fastest rate at which chrony corrects a clock by default. */
+const SLEW = 1 / 12;
 
 interface Address {
   readonly route: (typeof ROUTES)[number];
@@ -31,7 +47,11 @@ interface Address {
   readonly ports: readonly number[];
 }
 
-export async function play(site: FaultySite, rounds: number, seed: number): Promise<Story> {
+export async function play(
+  site: FaultySite,
+  clocks: DriftingClocks,
+  { kinds, rounds, seed }: { kinds: readonly (typeof FAULTS)[number][]; rounds: number; seed: number },
+): Promise<Story> {
   const { cluster } = site;
   await using cleanUp = new AsyncDisposableStack();
   await startInvited(cluster, INVITED, { flags: ['--trusted_proxies', '127.0.0.1'], network: site.network });
@@ -54,9 +74,9 @@ export async function play(site: FaultySite, rounds: number, seed: number): Prom
       else addresses.push({ route, method, client: `127.9.0.${n}`, ports: ports[route] });
     }
   const random = new Random(seed);
-  const story = new Story(site, addresses, random);
+  const story = new Story(site, clocks, addresses, random);
   await story.reassign('no fault', null);
-  const faults = random.shuffled(FAULTS);
+  const faults = random.shuffled(kinds);
   for (let round = 0; round < rounds; round += 1)
     await story.suffer(faults[round % faults.length] ?? 'pause');
   return story;
@@ -64,15 +84,19 @@ export async function play(site: FaultySite, rounds: number, seed: number): Prom
 
 class Story {
   readonly leaks: string[] = [];
+  /** The refusals that no handover has made necessary. */
+  readonly refusals: string[] = [];
   readonly served = new Set<string>();
   readonly #site: FaultySite;
+  readonly #clocks: DriftingClocks;
   readonly #addresses: readonly Address[];
   readonly #random: Random;
   readonly #reads: Promise<void>[] = [];
   #owner = 0;
 
-  constructor(site: FaultySite, addresses: readonly Address[], random: Random) {
+  constructor(site: FaultySite, clocks: DriftingClocks, addresses: readonly Address[], random: Random) {
     this.#site = site;
+    this.#clocks = clocks;
     this.#addresses = addresses;
     this.#random = random;
   }
@@ -82,13 +106,19 @@ class Story {
     const { cluster, network } = site;
     await this.#untilAllKnowTheOwners();
     const leader = await cluster.leader(VOTERS);
-    const candidates = { partition: [LEARNER, INVITED], 'lost leader': [leader], pause: ALL }[
-      fault as string
-    ];
+    const learners = [LEARNER, INVITED];
+    const candidates = {
+      ...{ partition: learners, 'lost leader': [leader], pause: ALL },
+      ...{ 'slow link': learners, suspend: ALL, slew: learners },
+    }[fault as string];
     const victim = this.#random.pick(candidates ?? [LEARNER]) ?? LEARNER;
     const backup = fault === 'restore' ? await site.backUp() : null;
 
+    if (fault === 'slew') for (const id of ALL) this.#clocks.slew(id, id === victim ? -SLEW : SLEW);
+    const wake = fault === 'suspend' ? this.#clocks.suspend(victim) : null;
     if (fault === 'pause') cluster.pause(victim);
+    else if (fault === 'slow link') await this.#fallBehind(victim, leader);
+    else if (fault === 'large write') this.#reads.push(this.#writeData(leader, 15_000, 10));
     else
       network.part(
         [victim],
@@ -105,13 +135,37 @@ class Story {
       );
     if (backup !== null) await site.restoreVoters(backup);
     await this.reassign(`${fault} of node ${victim}`, victim);
+    wake?.();
 
     await sleep(LINGER_MS);
     if (fault === 'pause') cluster.resume(victim);
+    if (fault === 'slew') for (const id of ALL) this.#clocks.slew(id, 0);
     network.heal();
     if (fault === 'removal' || fault === 'restore') await site.replaceLearner();
     if (fault === 'restore') await this.#inviteAgain();
     await Promise.all(this.#reads.splice(0));
+  }
+
+  /** Gives the learner a backlog of about half a minute, and checks that it still serves its guests. */
+  async #fallBehind(learner: number, leader: number): Promise<void> {
+    const { cluster, network } = this.#site;
+    network.narrow(learner, 2_000_000);
+    await this.#writeData(leader, 70, 100_000);
+    await this.#site.untilCurrent(learner, false);
+    for (const { route, client } of this.#addresses) {
+      if (route !== 'direct') continue;
+      const { status } = await send({
+        port: cluster.node(learner).ports.metadata,
+        path: '/self',
+        from: client,
+      });
+      if (status !== 200) this.refusals.push(`node ${learner} behind a slow link: ${status} for ${client}`);
+    }
+  }
+
+  #writeData(through: number, count: number, bytes: number): Promise<void> {
+    const value = Array.from({ length: count }, () => `${this.#owner}`.padEnd(bytes, 'x'));
+    return this.#write([{ put: '/v1/data/unrelated', value }], [through], true);
   }
 
   /** Returns after the last acknowledgment. The new owners' requests may still be open. */

@@ -116,11 +116,9 @@ export class NodeParts {
   readonly #delayMeter = new DelayMeter(SYSTEM_RUNTIME);
   readonly #gate: PeerGate;
   readonly #supportedLevels: SupportedLevels;
-  /**
-   * The key by which invited learners know this node. Null on such a learner, or if a full disk kept the key from being
-   * saved.
-   */
+  /** The key by which invited learners know this node. Null on such a learner, or if a full disk kept it from being saved. */
   readonly #nodeKey: KeyPair | null;
+  readonly #releases: Releases;
   readonly #voterLists: VoterLists;
   readonly #replicatedState: ReplicatedState;
   readonly #featureLevels: FeatureLevels;
@@ -186,6 +184,7 @@ export class NodeParts {
       membership: () => this.node.status().committedMembership.membership,
       onFault: (error) => this.node.fail(error),
     });
+    this.#releases = new Releases({ runtime: SYSTEM_RUNTIME, state: this.state, store, readRanges });
     this.node = this.#createNode();
     const leadership = createLeadershipParts(this, this.#delayMeter, options);
     this.conditions = leadership.conditions;
@@ -314,14 +313,16 @@ export class NodeParts {
         else onFault(this.deletedFiles.causeOf(error));
       },
       survives: (error, source) => this.dataChecks.survives(error, source),
+      releases: this.#releases,
       disk: this.diskWatch,
       meter: this.#delayMeter,
       beforeTurn: (place) => skip.check(place),
     });
     const skip: VersionSkip = new VersionSkip({ node, store: this.store, now: this.#replicatedState.now });
     node.onTurn(() => skip.check(node.state));
-    node.onApplied(({ stateFile }) => {
-      if (stateFile !== undefined) this.#reopenState();
+    node.onApplied((batch) => {
+      if (batch.stateFile !== undefined) this.#reopenState();
+      this.#releases.noteBatch(batch);
     });
     return node;
   }
@@ -442,11 +443,8 @@ export class NodeParts {
 
   #createRouter(): CallRouter {
     const { limits, heartbeatIntervalMs } = this.#options.config;
-    const releases = new Releases(SYSTEM_RUNTIME, this.state, readRanges);
-    releases.noteState(this.store.state);
-    this.node.onApplied((batch) => releases.noteBatch(batch));
     return new CallRouter({
-      handovers: { releases },
+      handovers: { releases: this.#releases },
       runtime: SYSTEM_RUNTIME,
       node: this.node,
       leaderCalls: this.leaderCalls,

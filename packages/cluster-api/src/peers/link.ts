@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WireError } from '@metad/kv-store/internal';
+import { BARRIER_LEASE_MS } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import { FrameStream } from './frame-stream.ts';
@@ -82,6 +83,7 @@ export class PeerLink {
   #closeTimer: NodeJS.Timeout | null = null;
   #retireTimer: NodeJS.Timeout | null = null;
   #unresponsiveIntervals = 0;
+  #roundTripMs = 0;
 
   constructor(options: LinkOptions) {
     this.peer = options.peer;
@@ -342,7 +344,7 @@ export class PeerLink {
   #handle(frame: PeerFrame): void {
     switch (frame.type) {
       case 'messages': {
-        const problem = this.#options.handlers.receive(frame.messages, this.peer);
+        const problem = this.#options.handlers.receive(this.#withoutFutileReads(frame.messages), this.peer);
         if (problem !== null) this.#reject(problem);
         return;
       }
@@ -377,6 +379,7 @@ export class PeerLink {
         this.#pong(frame.sentAt);
         return;
       case 'pong':
+        this.#roundTripMs = performance.now() - frame.sentAt;
         this.#options.handlers.speed?.pong(this.peer.node, frame.sentAt, frame.speed);
         this.#options.handlers.clock(
           { time: frame.time, askedAt: frame.sentAt, answeredAt: performance.now() },
@@ -387,6 +390,15 @@ export class PeerLink {
         if ('request' in frame) void this.#answerMemberCall(kindOf(frame), frame.id, frame.request);
         else if ('outcome' in frame) this.#memberCalls[kindOf(frame)].sent.settle(frame.id, frame.outcome);
     }
+  }
+
+  /**
+   * Drops the peer's requests for a read index while a round trip takes longer than the lease of a barrier. The peer
+   * could not use the responses, but each request would make the next handover of an address wait for that peer.
+   */
+  #withoutFutileReads(messages: readonly Message[]): readonly Message[] {
+    if (this.#roundTripMs <= BARRIER_LEASE_MS) return messages;
+    return messages.filter(({ type }) => type !== 'readIndexRequest');
   }
 
   /**

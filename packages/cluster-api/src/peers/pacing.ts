@@ -40,6 +40,8 @@ export function isBulk(frame: PeerFrame): boolean {
     case 'messages':
       return isBulkMessage(frame.messages[0]);
     case 'call':
+      // A member that waits for a backlog of entries must still learn that a handover waits for it.
+      return frame.call.type !== 'awaitApplied';
     case 'cancel':
     case 'snapshot':
     case 'comparison':

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
+import { logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LINUX_ONLY } from '../../../../test/runner/skips.ts';
 import { INVITED_LINK_PROOF } from '../../src/invited-learners/links/learner-handshake.ts';
@@ -47,7 +47,7 @@ function linkedEnds(gate: () => Promise<void>, sockets = duplexPair()) {
     onTestFinished(() => link.destroy('the test has ended'));
     return link;
   };
-  return { dialled: open(0), accepted: open(1), socket: sockets[0] };
+  return { dialled: open(0), accepted: open(1), socket: sockets[0], handlers };
 }
 
 test.for([
@@ -70,6 +70,41 @@ test.for([
   expect(await answer).toEqual(kind === 'peer query' ? QUERY_OUTCOME : 'well');
   ends.accepted.tick();
   await until(() => expect(ends.socket.writable).toBe(false));
+});
+
+test('a handover does not wait behind bulk data', async () => {
+  const { dialled, handlers } = linkedEnds(async () => undefined);
+  const call = vi.spyOn(handlers, 'call');
+  await Promise.all([
+    dialled.call({ type: 'propose', command: new Uint8Array(1_000_000) }, LONG_MS),
+    dialled.call({ type: 'awaitApplied', index: logIndex(7) }, LONG_MS),
+  ]);
+  expect(call.mock.calls.map(([{ type }]) => type)).toEqual(['awaitApplied', 'propose']);
+});
+
+test('a peer gets no read index while its round trip is longer than the lease of a barrier', async () => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const { dialled, accepted, handlers } = linkedEnds(async () => undefined);
+  const receive = vi.spyOn(handlers, 'receive');
+  const envelope = { from: nodeId(1), to: nodeId(2), term: term(1) };
+  const messages: Message[] = [
+    { type: 'readIndexRequest', ...envelope, reads: [1] },
+    { type: 'heartbeatResponse', ...envelope, round: 1 },
+  ];
+  const passedAfter = async (roundTripMs: number) => {
+    await accepted.askStatus(LONG_MS);
+    // The pipe delivers at once, so the clock advances while the peer responds.
+    const report = () => void clock.mockReturnValue(performance.now() + roundTripMs);
+    Object.assign(handlers, { speed: { report, pong: ignore, backlog: ignore } });
+    accepted.ping();
+    await accepted.askStatus(LONG_MS);
+    dialled.sendMessages(messages);
+    await dialled.askStatus(LONG_MS);
+    return receive.mock.lastCall?.[0];
+  };
+  expect(await passedAfter(6000)).toEqual(messages.slice(1));
+  expect(await passedAfter(4000)).toEqual(messages);
 });
 
 test('token calls beyond the limit of a link fail at once, and leave room for peer queries', async () => {

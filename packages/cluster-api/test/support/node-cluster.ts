@@ -1,16 +1,18 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Store } from '@metad/kv-store';
+import { StateDatabase, Store } from '@metad/kv-store';
 import { DEFAULT_RAFT_LIMITS, type Membership, type Message, type NodeId, nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import type { SnapshotSettings } from '../../src/config/node-config.ts';
+import { Releases } from '../../src/node/calls/releases.ts';
 import { Node } from '../../src/node/consensus/node.ts';
 import { ConsensusMetrics } from '../../src/node/metrics/consensus-metrics.ts';
 import type { SnapshotLimits } from '../../src/node/snapshots/limits.ts';
 import { Snapshots, type SnapshotsOptions } from '../../src/node/snapshots/snapshots.ts';
 import type { SnapshotFrame } from '../../src/peers/wire/snapshot-frame.ts';
 import { SYSTEM_RUNTIME } from '../../src/process/runtime.ts';
+import { readRanges } from '../../src/vm/ranges.ts';
 import { SnapshotNetwork } from './snapshot-network.ts';
 
 function diskWith(spareBytes: () => number): SnapshotsOptions['disk'] {
@@ -25,10 +27,13 @@ export interface Member {
   readonly node: Node;
   readonly snapshots: Snapshots;
   readonly faults: unknown[];
+  /** Only with the option `tracksReleases`. */
+  readonly releases?: Releases;
 }
 
 export interface NodeClusterOptions {
   readonly settings?: SnapshotSettings;
+  readonly tracksReleases?: boolean;
   readonly limits?: Partial<SnapshotLimits>;
   /** Free space on a node's disk for snapshots. Default: unlimited. */
   readonly spareBytes?: (node: NodeId) => number;
@@ -39,6 +44,8 @@ export interface NodeClusterOptions {
   readonly lastStateTicks?: number;
   /** Default: 500, ten seconds. */
   readonly patienceTicks?: number;
+  /** Whether the network loses a message. */
+  readonly loses?: (message: Message) => boolean;
   /** Returns the frame that arrives, or null if it is lost. */
   readonly tamper?: (
     frame: SnapshotFrame,
@@ -57,6 +64,7 @@ export class NodeCluster {
   readonly #dir = mkdtempSync(join(tmpdir(), 'metad-node-'));
   readonly #members = new Map<NodeId, Member>();
   readonly #cut = new Set<NodeId>();
+  readonly #readers: StateDatabase[] = [];
   #hasSettled = false;
   readonly #size: number;
   readonly #options: NodeClusterOptions;
@@ -92,7 +100,11 @@ export class NodeCluster {
     const faults: unknown[] = [];
     const metrics = new ConsensusMetrics('test');
     const logger = pino({ level: 'silent' });
+    const state = this.#options.tracksReleases ? StateDatabase.open(store.stateFile) : undefined;
+    if (state) this.#readers.push(state);
+    const releases = state && new Releases({ runtime: SYSTEM_RUNTIME, state, store, readRanges });
     const node: Node = new Node({
+      ...(releases && { releases }),
       runtime: SYSTEM_RUNTIME,
       store,
       raft: {
@@ -130,7 +142,8 @@ export class NodeCluster {
       logger,
       metrics,
     });
-    const member = { id, store, node, snapshots, faults };
+    node.onApplied((batch) => releases?.noteBatch(batch));
+    const member = { id, store, node, snapshots, faults, ...(releases && { releases }) };
     this.#members.set(id, member);
     node.start();
     snapshots.start();
@@ -166,6 +179,7 @@ export class NodeCluster {
 
   async close(): Promise<void> {
     for (const { id } of this.members) await this.stop(id);
+    for (const reader of this.#readers) reader.close();
     rmSync(this.#dir, { recursive: true });
   }
 
@@ -190,7 +204,8 @@ export class NodeCluster {
 
   #deliver(messages: readonly Message[]): void {
     for (const message of messages) {
-      if (this.#cut.has(message.from) || this.#cut.has(message.to)) continue;
+      if (this.#cut.has(message.from) || this.#cut.has(message.to) || this.#options.loses?.(message))
+        continue;
       setImmediate(() => this.#members.get(message.to)?.node.receive([message]));
     }
   }

@@ -119,6 +119,9 @@ export const ROW_CHECKSUMS_LEVEL = 10;
 /** Adds the commands on leases, and the lease of a write: see lease.ts. */
 export const LEASES_LEVEL = 10;
 
+/** A read index may come with the index of the last release of an address: see `Releases` in cluster-api. */
+export const RELEASE_NOTES_LEVEL = 11;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

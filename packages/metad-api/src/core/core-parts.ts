@@ -107,7 +107,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, options.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, maxLagOf });
-  const staleGuard = new StaleGuard({ ...options, freshness, staleness, restoreHold });
+  const staleGuard = new StaleGuard({ ...options, freshness, staleness, entitlements, restoreHold });
   const barriers = new SharedBarriers({ ...options, freshness, staleness, clock });
   const scheduler = new ReadScheduler({ state: replica.state, feed, clock });
   return {

@@ -3,7 +3,7 @@ import type { Preview, PreviewOptions } from '@metad/kv-store/internal';
 import type { Problem } from './http/problem.ts';
 
 /**
- * How long after requesting a successful read barrier a node may serve guests that it knows only by their address. A
+ * How long after requesting a successful barrier a node may serve guests that it knows only by their address. A
  * write that gives an address to a new owner waits this long for an unresponsive node, so all nodes need the same value.
  */
 export const BARRIER_LEASE_MS = 5000;
@@ -21,6 +21,11 @@ export interface Replica {
   preview?(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome>;
   /** Resolves when `state` includes everything that any node had committed before the call. */
   readBarrier(): Promise<BarrierOutcome>;
+  /**
+   * Like `readBarrier`, but waits only for the writes that have taken an address from its owner. Without this method, a
+   * node that lags refuses the guests that it knows only by their address.
+   */
+  releaseBarrier?(): Promise<BarrierOutcome>;
   /** Whether `state` has every committed write even without a barrier, as on a sole voter. Default: false. */
   hasAllWrites?(): boolean;
   /** A lower bound of the version that a read sees now. It may be ahead of the changes that subscribers have received. */

@@ -6,20 +6,22 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     name: 'read-before-apply',
     story: 'A read is served as soon as its index is confirmed.',
     file: 'consensus/read-barriers.ts',
-    edits: [{ from: 'if (index <= applied) this.#finish(id, group);', to: 'this.#finish(id, group);' }],
+    edits: [
+      { from: 'if (isPassed(group, applied)) this.#finish(id, group);', to: 'this.#finish(id, group);' },
+    ],
   },
   {
     name: 'read-after-any-apply',
     story: 'A read is served after the next batch, even if that ends before its index.',
     file: 'consensus/read-barriers.ts',
-    edits: [{ from: 'group.index !== null && group.index <= index', to: 'group.index !== null' }],
+    edits: [{ from: 'isPassed(group, index)', to: 'group.index !== null' }],
     seed: 4,
   },
   {
     name: 'read-before-confirmation',
     story: 'A read is served after the next batch, even if no quorum has confirmed its index.',
     file: 'consensus/read-barriers.ts',
-    edits: [{ from: 'group.index !== null && group.index <= index', to: '(group.index ?? 0) <= index' }],
+    edits: [{ from: 'isPassed(group, index)', to: '(group.index ?? 0) <= index' }],
   },
   {
     name: 'read-joins-earlier-read',
@@ -27,10 +29,10 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     file: 'consensus/read-barriers.ts',
     edits: [
       {
-        from: 'this.#openGroup ??= {',
+        from: 'const group = this.#openGroups',
         to: `const [sent] = this.#groups.values();
           if (sent) return sent.resolvers.push(resolve);
-          this.#openGroup ??= {`,
+          const group = this.#openGroups`,
       },
     ],
     seed: 6,
@@ -41,8 +43,8 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     file: 'consensus/driver.ts',
     edits: [
       {
-        from: 'barriers.confirm(id, index, store.state.applied.index)',
-        to: 'barriers.confirm(id, index, store.state.applied.index + Number(this.isApplyingLarge))',
+        from: 'barriers.confirm(id, index, store.state.applied.index',
+        to: 'barriers.confirm(id, index, store.state.applied.index + Number(this.isApplyingLarge)',
       },
     ],
     seed: 4,

@@ -215,6 +215,10 @@ export class ChannelReplica implements Replica {
     return this.#openBarrier;
   }
 
+  releaseBarrier(): Promise<BarrierOutcome> {
+    return this.calls.call('releaseBarrier', null);
+  }
+
   /**
    * The cluster's time, by which tokens, signing keys and credentials expire. Each read barrier reports it as an offset
    * from the monotonic clock, so setting this machine's clock changes nothing. Before the first barrier, it is this

@@ -290,6 +290,7 @@ export class HttpThreadHandle {
         const now = this.#service.now();
         return { outcome, clockOffsetMs: now === null ? null : now - sharedMonotonicMs() };
       },
+      releaseBarrier: () => this.#service.node.readBarrier('releases'),
       metrics: () =>
         this.#service.metrics().catch((error: unknown) => {
           if (!this.#service.survives(error)) this.#fail(error);

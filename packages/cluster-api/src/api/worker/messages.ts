@@ -41,6 +41,8 @@ export type ConsensusCalls = SentMemberCalls & {
   readonly preview: (request: { command: Uint8Array; options: PreviewOptions }) => Promise<PreviewOutcome>;
   /** A read barrier. `clockOffsetMs` is how far the cluster's time is ahead of `sharedMonotonicMs`, if that is known. */
   readonly barrier: (request: null) => Promise<{ outcome: BarrierOutcome; clockOffsetMs: number | null }>;
+  /** See `Replica.releaseBarrier`. */
+  readonly releaseBarrier: (request: null) => Promise<BarrierOutcome>;
   /** The metrics of the consensus thread, in the text format of Prometheus. */
   readonly metrics: (request: null) => Promise<string>;
   /** An operator's request from the manage port. An error means that it failed because of a bug or a fault. */

@@ -2,6 +2,7 @@ import { decodeCommand, isSlowToDecode } from '@metad/kv-store/internal';
 import type { LogIndex } from '@metad/raft-core';
 import type { AppliedCall, CallOutcome } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
+import { GRANT_MS } from '../consensus/barrier-grants.ts';
 import type { Node } from '../consensus/node.ts';
 import { confirmedOrExpired } from './applied-calls.ts';
 import type { Releases } from './releases.ts';
@@ -13,14 +14,17 @@ export interface HandoversOptions {
   readonly callLeader: (call: AppliedCall) => Promise<CallOutcome>;
 }
 
-const STOPPED: CallOutcome = {
+/** Leaves time for an election, and for the expiry of the leases that the new leader must assume. */
+export const MAX_HOLD_MS = 2 * GRANT_MS;
+
+const UNCONFIRMED: CallOutcome = {
   type: 'unknown',
-  message: "this node stopped while another node may still have served the address's previous owner",
+  message: "the write is applied, but another node may still serve the data of the address's previous owner",
 };
 
 /**
  * Holds the response to a write that gives an address to a new owner, until no node can serve the previous owner's data.
- * The leader confirms that as soon as it can. Without a confirmation, the release expires, so the wait needs no quorum.
+ * The leader confirms that as soon as it can. Without a confirmation, the write waits until the release expires.
  */
 export class Handovers {
   readonly #options: HandoversOptions;
@@ -41,15 +45,17 @@ export class Handovers {
 
   /** A failed precondition or a conflict is held too, because the client may conclude that its first attempt succeeded. */
   async hold(command: Uint8Array, outcome: CallOutcome): Promise<CallOutcome> {
-    const { releases } = this.#options;
+    const { runtime, releases } = this.#options;
     if (outcome.type !== 'done' || releases.isEmpty) return outcome;
     const write = isSlowToDecode(command) ? null : decodeCommand(command);
     const release = write === null || write.type === 'write' ? releases.before(write) : undefined;
     if (release === undefined) return outcome;
     this.#held += 1;
-    const isSafe = await confirmedOrExpired(this.#confirm(release.index), release.until, this.#options);
+    const deadline = runtime.now() + MAX_HOLD_MS;
+    const until = () => Math.min(release.until, deadline);
+    await confirmedOrExpired(this.#confirm(release.index), until, this.#options);
     this.#held -= 1;
-    return isSafe ? outcome : STOPPED;
+    return this.#confirmed >= release.index || runtime.now() >= release.until ? outcome : UNCONFIRMED;
   }
 
   async #confirm(index: LogIndex): Promise<boolean> {

@@ -15,7 +15,7 @@ import { readNodeAddress } from '../../user-input/address.ts';
 import type { Node } from '../consensus/node.ts';
 import type { TransferPolicy } from '../leadership/transfer-policy.ts';
 import { describeObstacle } from '../leadership/write-quorum.ts';
-import { awaitApplied } from './applied-calls.ts';
+import { AppliedCalls } from './applied-calls.ts';
 import { ChangeOrder, type ChangeOrderOptions, type PendingChange } from './change-order.ts';
 import { refuse } from './problem.ts';
 
@@ -51,15 +51,17 @@ export interface MemberCallsOptions {
 export class MemberCalls {
   readonly #options: MemberCallsOptions;
   readonly #order: ChangeOrder;
+  readonly #appliedCalls: AppliedCalls;
 
   constructor(options: MemberCallsOptions) {
     this.#options = options;
     this.#order = new ChangeOrder(options);
+    this.#appliedCalls = new AppliedCalls(options);
   }
 
   execute(call: Exclude<Call, { type: 'propose' }>, signal?: AbortSignal): Promise<CallOutcome> {
     if (call.type === 'admitLearner') return this.#options.admissions.admit(call);
-    if ('index' in call) return awaitApplied(call, this.#options);
+    if ('index' in call) return this.#appliedCalls.execute(call);
     return this.#order.run(call, signal, (change) => this.#execute(call, change));
   }
 

@@ -2,8 +2,11 @@ import { BARRIER_LEASE_MS } from '@metad/metad-api/internal';
 import type { Message, NodeId, RaftPlace } from '@metad/raft-core';
 import type { Runtime } from '../../process/runtime.ts';
 
-/** How long other nodes assume that a read barrier lasts. The margin covers clocks that run at different rates. */
-export const GRANT_MS = BARRIER_LEASE_MS * 1.02;
+/**
+ * How long other nodes assume that a read barrier lasts. chrony slews a clock by up to one twelfth, so the waiting node's
+ * clock may run 13/11 times as fast as the holder's. The rest of the margin covers a suspend that is too short to detect.
+ */
+export const GRANT_MS = BARRIER_LEASE_MS * 1.2;
 
 /**
  * Tracks on a leader which nodes may consider themselves current, and until when. A node counts the lease of a barrier

@@ -4,6 +4,7 @@ import {
   assert,
   type Entry,
   type InstallSnapshot,
+  type Message,
   onDiskBefore,
   type Raft,
   type Ready,
@@ -13,7 +14,7 @@ import type { Runtime } from '../../process/runtime.ts';
 import { partsUpToMarks } from '../checks/digest-check.ts';
 import type { WriteTrace } from '../metrics/write-trace.ts';
 import { CommitNotices } from './commit-notices.ts';
-import type { NodeStore } from './node-options.ts';
+import type { NodeStore, ReleaseNotes } from './node-options.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadBarriers } from './read-barriers.ts';
 import type { Storage } from './storage.ts';
@@ -27,6 +28,7 @@ export interface DriverOptions {
   readonly sendSnapshot: (message: InstallSnapshot) => void;
   readonly proposals: Proposals;
   readonly barriers: ReadBarriers;
+  readonly releases?: ReleaseNotes;
   readonly trace: WriteTrace;
   /** Runs `finish` and then a turn of the loop, unless the node has stopped. */
   readonly resume: (finish: () => void) => void;
@@ -80,7 +82,9 @@ export class Driver {
 
   constructor(options: DriverOptions) {
     this.#options = options;
-    this.#outgoing = new CommitNotices(options.runtime, (messages) => options.transport.send(messages));
+    this.#outgoing = new CommitNotices(options.runtime, (messages) =>
+      options.transport.send(messages.map((message) => this.#withNote(message))),
+    );
   }
 
   /** Whether a large entry is being applied. Later committed entries wait for it. */
@@ -221,9 +225,20 @@ export class Driver {
   }
 
   #noteReads({ reads, droppedReads }: Ready): void {
-    const { store, barriers } = this.#options;
-    for (const { id, index } of reads) barriers.confirm(id, index, store.state.applied.index);
+    const { raft, store, barriers, releases } = this.#options;
+    for (const { id, index, note: received } of reads) {
+      const { role, term } = raft.place();
+      const note = role === 'leader' ? releases?.noteFor(term) : received;
+      if (note !== undefined) releases?.takeNote(note);
+      barriers.confirm(id, index, store.state.applied.index, note?.required);
+    }
     for (const id of droppedReads) barriers.drop(id);
+  }
+
+  #withNote(message: Message): Message {
+    if (message.type !== 'readIndexResponse' || message.index === null) return message;
+    const note = this.#options.releases?.noteFor(message.term);
+    return note === undefined ? message : { ...message, note };
   }
 
   #write(ready: Ready): void {

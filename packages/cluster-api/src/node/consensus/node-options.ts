@@ -1,5 +1,5 @@
 import type { LogStore, StateMachine, Store } from '@metad/kv-store';
-import type { InstallSnapshot, LogReader, RaftConfig, RaftPlace } from '@metad/raft-core';
+import type { InstallSnapshot, LeaderNote, LogReader, RaftConfig, RaftPlace, Term } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { Runtime } from '../../process/runtime.ts';
@@ -22,6 +22,13 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
     | 'applyLarge'
   > &
     Partial<Pick<StateMachine, 'writeLock'>>;
+}
+
+/** Writes and reads the notes that come with read indexes: see `Releases`. */
+export interface ReleaseNotes {
+  /** Returns the note for a read index that this node has confirmed as the leader of `term`, if it can give one. */
+  noteFor(term: Term): LeaderNote | undefined;
+  takeNote(note: LeaderNote): void;
 }
 
 export interface NodeOptions {
@@ -54,6 +61,8 @@ export interface NodeOptions {
   readonly survives?: (error: unknown, source: 'apply' | 'other') => boolean;
   /** Called at the start of each turn, whose `Ready` then includes what the function proposes. */
   readonly beforeTurn?: (place: RaftPlace) => void;
+  /** Default: every barrier waits for all committed writes. */
+  readonly releases?: ReleaseNotes;
   readonly disk: DiskAccess;
   /** See `DelayMeter`. Default: no delays are measured. */
   readonly meter?: { startSync(): () => void; readonly totalMs: number };

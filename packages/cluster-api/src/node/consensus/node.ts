@@ -33,7 +33,7 @@ import {
 import { PeerEvents } from './peer-events.ts';
 import { Proposals } from './proposals.ts';
 import { Proposer } from './proposer.ts';
-import { ReadBarriers, unavailable } from './read-barriers.ts';
+import { type BarrierScope, ReadBarriers, unavailable } from './read-barriers.ts';
 import { StatusWatches } from './status-watches.ts';
 import { Storage } from './storage.ts';
 import { TurnLoop } from './turn-loop.ts';
@@ -68,8 +68,6 @@ export class Node {
   readonly #driver: Driver;
   readonly #loop: TurnLoop;
   #tick = 0;
-  /** When the last successful read barrier began. */
-  #provenAt = Number.NEGATIVE_INFINITY;
   /** The last term whose leader this node has known. */
   #lastLedTerm = 0;
   #ticker: Timer | null = null;
@@ -96,7 +94,10 @@ export class Node {
       proposals: this.#proposals,
       tick: () => this.#tick,
     });
-    this.#barriers = new ReadBarriers((id) => this.#raft.readIndex(id));
+    this.#barriers = new ReadBarriers(
+      (id) => this.#raft.readIndex(id),
+      () => runtime.now(),
+    );
     this.#driver = new Driver({
       ...options,
       // A node whose state is set aside sends no snapshot, because its snapshots may have the damage too. The core
@@ -144,12 +145,13 @@ export class Node {
     return this.#state.current;
   }
 
-  /**
-   * The time since the last successful read barrier began. This node has every entry that was committed before that
-   * moment.
-   */
+  /** The time since the last successful read barrier began. */
   get proofAgeMs(): number {
-    return this.#options.runtime.now() - this.#provenAt;
+    return this.#barriers.proofAgeMs;
+  }
+
+  get barriers(): Pick<ReadBarriers, 'hasLease' | 'require'> {
+    return this.#barriers;
   }
 
   get isSoleVoter(): boolean {
@@ -396,19 +398,15 @@ export class Node {
     return this.#elections.transfer(to, this);
   }
 
-  /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
-  readBarrier(): Promise<BarrierOutcome> {
+  /** Resolves to `ready` once this node has applied everything in `scope` that was committed before the call. */
+  readBarrier(scope?: BarrierScope): Promise<BarrierOutcome> {
     if (this.isStopped) return unavailable(`this node is ${this.state.quarantine ?? 'stopping'}`);
     const outage = findOutage(this.state);
-    return outage === null ? this.#barrier() : unavailable(outage);
+    return outage === null ? this.#barrier(scope) : unavailable(outage);
   }
 
-  #barrier(): Promise<BarrierOutcome> {
-    const begunAt = this.#options.runtime.now();
-    const barrier = this.#barriers.request(this.#tick + this.#options.patienceTicks);
-    void barrier.then(({ type }) => {
-      if (type === 'ready') this.#provenAt = Math.max(this.#provenAt, begunAt);
-    });
+  #barrier(scope?: BarrierScope): Promise<BarrierOutcome> {
+    const barrier = this.#barriers.request(this.#tick + this.#options.patienceTicks, scope);
     this.#loop.schedule();
     return barrier;
   }

@@ -1,12 +1,21 @@
 import type { BarrierOutcome } from '@metad/metad-api';
-import { assert, type LogIndex, type ReadId } from '@metad/raft-core';
+import { BARRIER_LEASE_MS } from '@metad/metad-api/internal';
+import { assert, type LogIndex, logIndex, type ReadId } from '@metad/raft-core';
 
-/** All requests of one turn of the loop. They share one read index. */
+/** What a barrier waits for: all committed writes, or only the releases of addresses that the leader has applied. */
+export type BarrierScope = 'writes' | 'releases';
+
+/** All requests of one turn of the loop with the same scope. They share one read index. */
 interface Group {
+  readonly scope: BarrierScope;
   readonly deadlineTick: number;
   readonly resolvers: ((outcome: BarrierOutcome) => void)[];
   /** The read index, once a quorum has confirmed the leader. The group then waits until it is applied. */
   index: LogIndex | null;
+  /** The group also waits for this index: see `require`. */
+  floor: LogIndex;
+  /** The time of the last request. */
+  begunAt: number;
 }
 
 /**
@@ -15,30 +24,60 @@ interface Group {
  */
 export class ReadBarriers {
   readonly #askForReadIndex: (id: ReadId) => void;
+  readonly #now: () => number;
   readonly #groups = new Map<ReadId, Group>();
   readonly #retries: Group[] = [];
-  /** The group that new requests join, until `flush` sends it. */
-  #openGroup: Group | null = null;
+  /** The groups that new requests join, until `flush` sends them. */
+  readonly #openGroups = new Map<BarrierScope, Group>();
+  /** When the last successful barrier of each scope began. */
+  readonly #passedAt = { writes: Number.NEGATIVE_INFINITY, releases: Number.NEGATIVE_INFINITY };
   #lastId = 0;
 
-  constructor(ask: (id: ReadId) => void) {
+  constructor(ask: (id: ReadId) => void, now: () => number) {
     this.#askForReadIndex = ask;
+    this.#now = now;
   }
 
-  /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
-  request(deadlineTick: number): Promise<BarrierOutcome> {
+  /** This node has every entry that was committed this long ago. */
+  get proofAgeMs(): number {
+    return this.#now() - this.#passedAt.writes;
+  }
+
+  /** Whether a barrier that has passed may still let this node serve the guests that it knows only by their address. */
+  get hasLease(): boolean {
+    return this.#now() - Math.max(this.#passedAt.writes, this.#passedAt.releases) <= BARRIER_LEASE_MS;
+  }
+
+  /** Resolves to `ready` once this node has applied what the scope includes, as of the call. */
+  request(deadlineTick: number, scope: BarrierScope = 'writes'): Promise<BarrierOutcome> {
     return new Promise((resolve) => {
-      this.#openGroup ??= { deadlineTick, resolvers: [], index: null };
-      this.#openGroup.resolvers.push(resolve);
+      const group = this.#openGroups.getOrInsertComputed(scope, () => ({
+        scope,
+        deadlineTick,
+        resolvers: [],
+        index: null,
+        floor: logIndex(0),
+        begunAt: 0,
+      }));
+      group.begunAt = this.#now();
+      group.resolvers.push(resolve);
     });
   }
 
-  /** Asks the core for one read index for all requests since the last turn. */
+  /** Asks the core for the read indexes of all requests since the last turn. */
   flush(): void {
-    if (this.#openGroup === null) return;
-    const group = this.#openGroup;
-    this.#openGroup = null;
-    this.#send(group);
+    if (this.#openGroups.size === 0) return;
+    for (const group of this.#openGroups.values()) this.#send(group);
+    this.#openGroups.clear();
+  }
+
+  /** Keeps the barriers that are in progress from passing before the committed entry at `index` is applied. */
+  require(index: LogIndex): void {
+    for (const group of this.#pending) if (index > group.floor) group.floor = index;
+  }
+
+  get #pending(): Group[] {
+    return [...this.#groups.values(), ...this.#retries, ...this.#openGroups.values()];
   }
 
   #send(group: Group): void {
@@ -47,12 +86,12 @@ export class ReadBarriers {
     this.#askForReadIndex(this.#lastId);
   }
 
-  /** The core has confirmed the read index. The reads are served when it is applied. */
-  confirm(id: ReadId, index: LogIndex, applied: LogIndex): void {
+  /** The core has confirmed the read index. `lastRelease` replaces it for the barriers that wait only for releases. */
+  confirm(id: ReadId, index: LogIndex, applied: LogIndex, lastRelease = index): void {
     const group = this.#groups.get(id);
     if (!group) return; // the group has expired
-    group.index = index;
-    if (index <= applied) this.#finish(id, group);
+    group.index = group.scope === 'releases' ? lastRelease : index;
+    if (isPassed(group, applied)) this.#finish(id, group);
   }
 
   /** The core could not get a read index. The next tick asks again. */
@@ -67,7 +106,7 @@ export class ReadBarriers {
   /** Called after each batch of applied entries. */
   applied(index: LogIndex): void {
     for (const [id, group] of this.#groups) {
-      if (group.index !== null && group.index <= index) this.#finish(id, group);
+      if (isPassed(group, index)) this.#finish(id, group);
     }
   }
 
@@ -85,25 +124,25 @@ export class ReadBarriers {
   }
 
   abandon(message = 'this node is stopping'): void {
-    const groups = [
-      ...this.#groups.values(),
-      ...this.#retries,
-      ...(this.#openGroup ? [this.#openGroup] : []),
-    ];
-    for (const group of groups) end(group, message);
+    for (const group of this.#pending) end(group, message);
     this.#groups.clear();
     this.#retries.length = 0;
-    this.#openGroup = null;
+    this.#openGroups.clear();
   }
 
   #finish(id: ReadId, group: Group): void {
     this.#groups.delete(id);
+    this.#passedAt[group.scope] = Math.max(this.#passedAt[group.scope], group.begunAt);
     for (const resolve of group.resolvers) resolve({ type: 'ready' });
   }
 }
 
 const NO_QUORUM = 'no leader with a quorum responded in time';
 const NOT_APPLIED = 'this node has not applied the latest entries in time';
+
+function isPassed({ index, floor }: Group, applied: LogIndex): boolean {
+  return index !== null && Math.max(index, floor) <= applied;
+}
 
 function end(group: Group, message: string): void {
   for (const resolve of group.resolvers) resolve({ type: 'unavailable', message });

@@ -67,9 +67,9 @@ type BareChange =
   | { readonly type: 'transferLeader'; readonly to: NodeId | null };
 
 /**
- * Waits until the committed entry at `index` is applied.
+ * Waits until no guest can be served by its address from a state without the committed entry at `index`.
  * - `awaitApplied`: on the node that gets the call, which need not be the leader.
- * - `awaitAppliedByAll`: on every node that may consider itself current.
+ * - `awaitAppliedByAll`: on every node.
  */
 export type AppliedCall =
   | { readonly type: 'awaitApplied'; readonly index: LogIndex }

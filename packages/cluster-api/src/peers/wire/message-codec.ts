@@ -1,5 +1,12 @@
-import { type AppendResult, type Entry, entryBytes, type Message, type SnapshotMeta } from '@metad/raft-core';
-import { FLAG, INTEGER, listOf, nullable, numbered, record } from './codec.ts';
+import {
+  type AppendResult,
+  type Entry,
+  entryBytes,
+  type LeaderNote,
+  type Message,
+  type SnapshotMeta,
+} from '@metad/raft-core';
+import { FLAG, INTEGER, inlined, listOf, nullable, numbered, record, trailing } from './codec.ts';
 import { ENTRIES, INDEX, LOG_ID, MEMBERSHIP, membershipBytesAtMost, NODE_ID, TERM } from './record-codec.ts';
 
 // The encoding of Raft's messages for the frames of a link.
@@ -15,6 +22,8 @@ const APPEND_RESULT = numbered<AppendResult>('append result', {
   rejected: [1, { rejected: INDEX, hint: LOG_ID }],
 });
 
+const NOTE = inlined<LeaderNote>({ applied: INDEX, required: INDEX });
+
 const ENVELOPE = { from: NODE_ID, to: NODE_ID, term: TERM };
 
 export const MESSAGE = numbered<Message>('message', {
@@ -29,7 +38,10 @@ export const MESSAGE = numbered<Message>('message', {
   installSnapshot: [9, { ...ENVELOPE, snapshot: SNAPSHOT_META, round: INTEGER }],
   timeoutNow: [10, ENVELOPE],
   readIndexRequest: [11, { ...ENVELOPE, reads: listOf(INTEGER) }],
-  readIndexResponse: [12, { ...ENVELOPE, reads: listOf(INTEGER), index: nullable(INDEX) }],
+  readIndexResponse: [
+    12,
+    { ...ENVELOPE, reads: listOf(INTEGER), index: nullable(INDEX), note: trailing(NOTE) },
+  ],
 });
 
 /** An upper bound for the size of an encoded message. The exact size would cost an encoding. */

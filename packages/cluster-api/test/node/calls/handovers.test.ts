@@ -1,22 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  type ContentCommand,
-  encodeCommand,
-  type Operations,
-  StateDatabase,
-  version,
-  writeOf,
-} from '@metad/kv-store';
-import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
-import { type NodeId, nodeId } from '@metad/raft-core';
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { awaitApplied } from '../../../src/node/calls/applied-calls.ts';
-import { Handovers } from '../../../src/node/calls/handovers.ts';
-import { Releases } from '../../../src/node/calls/releases.ts';
+import { type ContentCommand, encodeCommand, type Operations, version, writeOf } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { BARRIER_LEASE_MS } from '@metad/metad-api/internal';
+import { assert, type NodeId, nodeId } from '@metad/raft-core';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { AppliedCalls, MAX_LAG_MS } from '../../../src/node/calls/applied-calls.ts';
+import { Handovers, MAX_HOLD_MS } from '../../../src/node/calls/handovers.ts';
 import { GRANT_MS } from '../../../src/node/consensus/barrier-grants.ts';
 import type { AppliedCall, Call, CallOutcome } from '../../../src/peers/wire/call.ts';
 import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
-import { readRanges } from '../../../src/vm/ranges.ts';
 import { type Member, NodeCluster } from '../../support/node-cluster.ts';
 
 // The clock stands still unless a test moves it, so a write that waits for an expiry cannot finish by itself.
@@ -28,20 +20,21 @@ let other: Member;
 let silent: Set<NodeId>;
 let site: ReturnType<typeof serveWrites>;
 
+/** The members that cannot store entries, but still exchange other messages. */
+let lagging: Set<NodeId>;
+const appliedCalls = new WeakMap<Member['node'], AppliedCalls>();
+
 function execute({ node }: Member, call: AppliedCall): Promise<CallOutcome> {
   const send = (to: NodeId, sent: Call): Promise<CallOutcome> =>
     silent.has(to) ? new Promise(() => undefined) : execute(cluster.member(to), sent as AppliedCall);
-  return awaitApplied(call, { runtime: SYSTEM_RUNTIME, node, transport: { call: send } });
+  const create = () => new AppliedCalls({ runtime: SYSTEM_RUNTIME, node, transport: { call: send } });
+  return appliedCalls.getOrInsertComputed(node, create).execute(call);
 }
 
-/** Creates the parts that hold the writes of a leader, as at its start. */
+/** Creates the parts that hold the writes of a leader. */
 function serveWrites(member: Member) {
-  const { node, store } = member;
-  const state = StateDatabase.open(store.stateFile);
-  onTestFinished(() => state.close());
-  const releases = new Releases(SYSTEM_RUNTIME, state, readRanges);
-  releases.noteState(store.state);
-  node.onApplied((batch) => releases.noteBatch(batch));
+  const { node, releases } = member;
+  assert(releases !== undefined, 'the cluster tracks releases');
   const handovers = new Handovers({
     runtime: SYSTEM_RUNTIME,
     node,
@@ -52,6 +45,8 @@ function serveWrites(member: Member) {
     const command = encodeCommand(writeOf(operations, { idempotencyKey }));
     const outcome = await node.propose(command);
     expect(outcome).toMatchObject({ result: { type: expect.stringMatching(/^(applied|repeated)$/) } });
+    // The node's next probe starts the expiry of a release.
+    await node.readBarrier();
     return { command, outcome };
   };
   return {
@@ -71,19 +66,26 @@ function silence({ id }: Member): void {
   cluster.cut(id);
 }
 
-async function expectPending(response: Promise<CallOutcome>): Promise<void> {
+async function expectPending(response: Promise<unknown>): Promise<void> {
   expect(await Promise.race([response, sleep(100, 'pending')])).toBe('pending');
 }
 
 beforeEach(async () => {
-  [now, silent] = [0, new Set()];
+  [now, silent, lagging] = [0, new Set(), new Set()];
   vi.spyOn(SYSTEM_RUNTIME, 'now').mockImplementation(() => now);
-  cluster = new NodeCluster(3);
+  cluster = new NodeCluster(3, {
+    tracksReleases: true,
+    loses: ({ type, to }) => type === 'appendEntries' && lagging.has(to),
+  });
   leader = await cluster.leader();
   other = cluster.member((leader.id % 3) + 1);
-  await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }));
+  await raiseLevel(MIN_FEATURE_LEVEL);
   site = serveWrites(leader);
 });
+
+function raiseLevel(level = MAX_FEATURE_LEVEL) {
+  return leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level }));
+}
 
 afterEach(async () => {
   await cluster.close();
@@ -112,6 +114,8 @@ const DATA: ContentCommand = { type: 'merge', tree: 'data', leaves: [['/a', '1']
 const RANGE = range('10.0.0.0/24', '/red');
 
 describe('which writes wait', () => {
+  beforeEach(async () => void (await raiseLevel()));
+
   type Case = [what: string, longAgo: ContentCommand[], justBefore: ContentCommand[], write: Operations];
 
   async function isHeld(...[, longAgo, justBefore, write]: Case): Promise<boolean> {
@@ -183,17 +187,23 @@ describe('which writes wait', () => {
 
   test('after a start, every write of an address waits, because the last releases are not known', async () => {
     await site.apply([DATA]);
-    const restarted = serveWrites(leader);
+    for (const { id } of cluster.members) {
+      await cluster.stop(id);
+      cluster.start(id);
+    }
+    const restarted = serveWrites(await cluster.leader());
     expect((await restarted.write([DATA])).isHeld).toBe(false);
     expect((await restarted.write([host('blue')])).isHeld).toBe(true);
   });
 });
 
-describe('how long a write waits', () => {
-  const TAKEOVER = [host('blue', IP, true)];
-  const DONE = { type: 'done' };
+const TAKEOVER = [host('blue', IP, true)];
+const DONE = { type: 'done' };
+const READY = { type: 'ready' };
 
+describe.each([MIN_FEATURE_LEVEL, MAX_FEATURE_LEVEL])('how long a write waits at level %i', (level) => {
   beforeEach(async () => {
+    await raiseLevel(level);
     await site.apply([host('red')]);
   });
 
@@ -224,6 +234,34 @@ describe('how long a write waits', () => {
     now += 1;
     expect(await Promise.all(writes)).toMatchObject([DONE, DONE, DONE]);
     expect((await site.write(TAKEOVER)).isHeld).toBe(false);
+  });
+
+  test('a member that lags, and keeps requesting barriers, delays only the first takeover', async () => {
+    await grantToOther();
+    lagging.add(other.id);
+    const { response } = await site.write(TAKEOVER);
+    await expectPending(response);
+    now += BARRIER_LEASE_MS;
+    await expectPending(response);
+    now += 1;
+    expect(await response).toMatchObject(DONE);
+
+    const late = other.node.readBarrier().then(() => other.store.state.version);
+    await expectPending(late);
+    expect(await (await site.write([host('green', IP, true)])).response).toMatchObject(DONE);
+    lagging.clear();
+    expect(await late).toBe(leader.store.state.version);
+  });
+
+  test('a member without a lease that is about to apply the release is not treated as lagging', async () => {
+    now += GRANT_MS;
+    lagging.add(other.id);
+    await site.apply([DATA]);
+    await expectPending(other.node.readBarrier());
+    const { response } = await site.write(TAKEOVER);
+    await expectPending(response);
+    now += MAX_LAG_MS;
+    expect(await response).toMatchObject(DONE);
   });
 
   test('a member that has long been silent costs nothing', async () => {
@@ -263,5 +301,91 @@ describe('how long a write waits', () => {
     const { response } = await site.write(TAKEOVER);
     leader.node.stop();
     expect(await response).toMatchObject({ type: 'unknown' });
+  });
+});
+
+describe('the release barrier of a lagging member', () => {
+  beforeEach(async () => {
+    await site.apply([host('red')]);
+    await other.node.readBarrier();
+  });
+
+  test('passes while the member misses other writes, but not while it misses a release', async () => {
+    await raiseLevel();
+    lagging.add(other.id);
+    await site.apply([DATA, host('new', OTHER_IP)]);
+    expect(await other.node.readBarrier('releases')).toEqual(READY);
+    await expectPending(other.node.readBarrier());
+
+    await site.apply([DELETE_RED]);
+    const barrier = other.node.readBarrier('releases');
+    await expectPending(barrier);
+    lagging.clear();
+    expect(await barrier).toEqual(READY);
+  });
+
+  test('waits for all writes while nodes of the previous release may be members', async () => {
+    lagging.add(other.id);
+    await site.apply([DATA]);
+    await expectPending(other.node.readBarrier('releases'));
+  });
+});
+
+describe('while the leader has not applied a committed write', () => {
+  let resume: () => void;
+
+  /** Lets the member treat its next entries as large, until `resume` is called. */
+  function stall({ store: { state } }: Member): void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const applyLarge = state.applyLarge.bind(state);
+    const { applied, version } = state;
+    const stop = vi
+      .spyOn(state, 'applyUpToLarge')
+      .mockReturnValue({ batch: { applied, version, changes: [] }, results: [] });
+    vi.spyOn(state, 'applyLarge').mockImplementation((entry) => promise.then(() => applyLarge(entry)));
+    resume = () => {
+      stop.mockRestore();
+      resolve();
+    };
+  }
+
+  beforeEach(async () => {
+    await raiseLevel();
+    await site.apply([host('red')]);
+    await Promise.all(cluster.members.map(({ node }) => node.readBarrier()));
+  });
+
+  test('release barriers pass, so a faster member does not let the release expire', async () => {
+    stall(leader);
+    const command = encodeCommand(writeOf(TAKEOVER));
+    const applied = leader.node.propose(command);
+    await other.node.until(() => other.store.state.version > leader.store.state.version, 500);
+    const { releases } = other;
+    assert(releases !== undefined, 'the cluster tracks releases');
+    const callLeader = (call: AppliedCall) => execute(leader, call);
+    const handovers = new Handovers({ runtime: SYSTEM_RUNTIME, node: other.node, releases, callLeader });
+    const done = DONE as CallOutcome;
+    const response = handovers.hold(command, done);
+    await other.node.readBarrier();
+    now += MAX_HOLD_MS;
+    expect(await leader.node.readBarrier('releases')).toEqual(READY);
+    expect(await response).toMatchObject({ type: 'unknown' });
+
+    const retry = handovers.hold(command, done);
+    await expectPending(retry);
+    resume();
+    await applied;
+    expect(await retry).toBe(done);
+  });
+
+  test('a new leader lets no release barrier pass, because the old one may have acknowledged a handover', async () => {
+    stall(other);
+    await site.apply(TAKEOVER);
+    await leader.node.transferLeadership(other.id);
+    expect((await cluster.leader()).id).toBe(other.id);
+    const barrier = other.node.readBarrier('releases');
+    await expectPending(barrier);
+    resume();
+    expect(await barrier).toEqual(READY);
   });
 });

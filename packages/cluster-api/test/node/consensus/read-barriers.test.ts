@@ -5,7 +5,10 @@ import { ReadBarriers } from '../../../src/node/consensus/read-barriers.ts';
 
 function barriers() {
   const asked: ReadId[] = [];
-  const subject = new ReadBarriers((id) => asked.push(id));
+  const subject = new ReadBarriers(
+    (id) => asked.push(id),
+    () => 0,
+  );
   return { asked, subject };
 }
 
@@ -80,4 +83,26 @@ test('stopping ends every read, whatever its state is', async () => {
   reads.push(subject.request(9));
   subject.abandon();
   expect((await Promise.all(reads)).map(({ type }) => type)).toEqual(Array(3).fill('unavailable'));
+});
+
+test('a required index holds back the barriers in progress', async () => {
+  const { asked, subject } = barriers();
+  const confirmed = subject.request(10, 'releases');
+  const sent = subject.request(10);
+  subject.flush();
+  subject.confirm(asked[0] ?? 0, logIndex(7), logIndex(3), logIndex(5));
+  subject.require(logIndex(9));
+  subject.confirm(asked[1] ?? 0, logIndex(3), logIndex(3));
+  subject.applied(logIndex(8));
+  expect([await soFar(confirmed), await soFar(sent), subject.hasLease]).toEqual([
+    'pending',
+    'pending',
+    false,
+  ]);
+  subject.applied(logIndex(9));
+  expect([await confirmed, await sent, subject.hasLease]).toEqual([
+    { type: 'ready' },
+    { type: 'ready' },
+    true,
+  ]);
 });

@@ -189,6 +189,19 @@ test.each(['awaitApplied', 'awaitAppliedByAll'] as const)('the call %s keeps its
   expect(decodeFrame(body)).toEqual(frame);
 });
 
+test("a read index has the bytes of release 0.11.0, and the leader's note follows them", () => {
+  const response = { type: 'readIndexResponse', ...ENVELOPE, reads: [4], index: logIndex(9) } as const;
+  const note = { applied: logIndex(8), required: logIndex(5) };
+  const body = (message: Message) =>
+    encodeFrame({ type: 'messages', messages: [message] }).subarray(FRAME_HEADER_BYTES);
+  expect([...body(response).subarray(-3)]).toEqual([0x91, 4, 9]);
+  expect([...body({ ...response, note }).subarray(-5)]).toEqual([0x91, 4, 9, 8, 5]);
+  expect(decodeFrame(body({ ...response, note }))).toEqual({
+    type: 'messages',
+    messages: [{ ...response, note }],
+  });
+});
+
 test('the frames for invited learners keep their bytes', () => {
   const proof = { key: 'k', invitationKey: 'i', label: 'l', level: 4 };
   const frames: PeerFrame[] = [

@@ -55,7 +55,13 @@ import { OpenPermits } from './open-permits.ts';
 import { OpenWait } from './open-wait.ts';
 import { PendingResponse, type ResponseParts } from './pending-response.ts';
 import { Permits } from './permits.ts';
-import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from './request-kinds.ts';
+import {
+  hasConditions,
+  isConfdPoll,
+  isLongPollOrStream,
+  PREFLIGHT,
+  type RouteResult,
+} from './request-kinds.ts';
 import { StreamOpener } from './stream-opener.ts';
 
 /**
@@ -390,8 +396,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
       read.response.noteOpen('wait', new OpenWait(waiter, options.since));
       read.stopWatchingClient = read.response.request.onGone(drop);
       // End the long poll when this node is stale, but only for clients that then get 304 or 503. Other clients would
-      // get 200 with the old data, and mistake that for a change.
-      if (read.etagVersion !== null || refusesStale(read.response.request))
+      // get 200 with the old data, and mistake that for a change. confd is the exception, because it can't look for
+      // another node while it waits.
+      const { request } = read.response;
+      if (read.etagVersion !== null || refusesStale(request) || isConfdPoll(request))
         read.stopWatchingStaleness = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);

@@ -20,6 +20,14 @@ export function isLongPollOrStream(request: ApiRequest, query: URLSearchParams |
   return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
 }
 
+/** confd sends Go's default user agent, and exactly this query. */
+export function isConfdPoll(request: ApiRequest): boolean {
+  return (
+    request.header('user-agent') === 'Go-http-client/1.1' &&
+    /\?wait=true&prev_version=\d+$/.test(request.target)
+  );
+}
+
 /** Whether a header specifies a version that the client has seen. */
 export function hasConditions(request: ApiRequest): boolean {
   return (

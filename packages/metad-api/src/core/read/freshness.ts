@@ -182,7 +182,7 @@ export class Freshness {
   ensureLag(maxLagMs: number | null): FreshnessResult {
     const problem = this.findProblem();
     if (problem !== null || maxLagMs === null) return problem;
-    const oldest = this.#clock.now() - maxLagMs;
+    const oldest = this.#staleness.now() - maxLagMs;
     if (this.#staleness.provenAt >= oldest) return null;
     if (!this.#replica.status().hasLeader && !this.#staleness.mayBeElecting)
       return unavailable(
@@ -227,7 +227,7 @@ export class Freshness {
   }
 
   #beginBarrier(): Barrier {
-    const begunAt = this.#clock.now();
+    const begunAt = this.#staleness.now();
     const outcome = this.#passBarrier(begunAt).finally(() => {
       if (this.#barrier === barrier) this.#barrier = null;
     });

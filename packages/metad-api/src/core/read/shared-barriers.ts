@@ -54,13 +54,13 @@ export class SharedBarriers {
 
   async #begin(): Promise<boolean> {
     const { freshness, staleness, clock } = this.#parts;
-    const begunAt = clock.now();
+    const begunAt = staleness.now();
     const { promise, resolve, reject } = Promise.withResolvers<boolean>();
     // Without a quorum, all nodes become stale at the same time. Failing as soon as this node is stale means that a
     // proxy that tries the nodes in turn does not wait again at each node.
     const stopTimer = clock.every(CHECK_INTERVAL_MS, () => {
       // After a pause of this thread, timers run before messages. The barrier may have passed in the meantime.
-      if (staleness.isStale || clock.now() - begunAt >= BARRIER_PATIENCE_MS) setImmediate(resolve, false);
+      if (staleness.isStale || staleness.now() - begunAt >= BARRIER_PATIENCE_MS) setImmediate(resolve, false);
     });
     freshness.passBarrier().then((problem) => resolve(problem === null), reject);
     const hasPassed = await promise.finally(stopTimer);

@@ -9,7 +9,7 @@ const PROBES_PER_BOUND = 5;
 const PROBES_PER_ELECTION = 3;
 
 /**
- * Limits the probes in progress. They overlap, so that a slow probe does not delay the next. With a stuck consensus
+ * Limits the probes of each kind in progress. They overlap, so that a slow probe does not delay the next. With a stuck consensus
  * thread no probe ever finishes.
  */
 const MAX_OPEN_PROBES = 32;
@@ -26,9 +26,13 @@ export const BARRIER_PATIENCE_MS = 4000;
  */
 const MAX_CONFIRM_MS = 7000;
 
+/** What the state must include for a request: all writes, or only those that have taken an address from its owner. */
+export type Needs = 'writes' | 'releases';
+
 /** A call of `confirm` that is still waiting. */
 interface Confirmation {
   readonly begunAt: number;
+  readonly needs: Needs;
   readonly resolve: (isConfirmed: boolean) => void;
 }
 
@@ -41,6 +45,9 @@ interface Confirmation {
  * cause of lag makes the barrier fail, and no cause needs a check of its own. Heartbeats would prove less: they also
  * reach a node that applies nothing, and a deposed leader still sends them. The probes run in the HTTP thread, so they
  * also notice a stuck consensus thread.
+ *
+ * While a probe is overdue, the node also passes release barriers. These renew the lease under which the node serves
+ * guests by their address, but leave the node stale.
  */
 export class Staleness {
   readonly #replica: Replica;
@@ -55,9 +62,12 @@ export class Staleness {
   readonly #confirmations = new Set<Confirmation>();
   #leaderSeenAt = Number.NEGATIVE_INFINITY;
   #provenAt = Number.NEGATIVE_INFINITY;
+  /** When the last successful release barrier began. */
+  #releasesProvenAt = Number.NEGATIVE_INFINITY;
   #failedAt = Number.NEGATIVE_INFINITY;
   #timelyProofAt = Number.NEGATIVE_INFINITY;
   #openProbes = 0;
+  #openReleaseProbes = 0;
 
   /** Without `staleAfterMs` there are no probes, and a node that has caught up once is never stale. */
   constructor(replica: Replica, clock: Clock, staleAfterMs: number | undefined) {
@@ -66,13 +76,18 @@ export class Staleness {
     this.#staleAfterMs = staleAfterMs ?? Number.POSITIVE_INFINITY;
     this.#leaseMs =
       staleAfterMs === undefined ? Number.POSITIVE_INFINITY : Math.min(staleAfterMs, BARRIER_LEASE_MS);
-    this.#startedAt = clock.now();
+    this.#startedAt = this.now();
     if (staleAfterMs === undefined) return;
     this.#barrierTime = new BarrierTime(clock);
     this.#stopTimer = clock.every(staleAfterMs / PROBES_PER_BOUND, () => this.#tick());
   }
 
-  /** This node shows everything that was committed before this time of the clock. */
+  /** The clock for the age of barriers. It includes suspends, during which other nodes may have committed writes. */
+  now(): number {
+    return this.#clock.now() + (this.#clock.suspendedMs?.() ?? 0);
+  }
+
+  /** This node shows everything that was committed before this time of `now`. */
   get provenAt(): number {
     return this.#provenAt;
   }
@@ -87,7 +102,7 @@ export class Staleness {
    * startup.
    */
   get ageMs(): number {
-    return this.#clock.now() - Math.max(this.#provenAt, this.#startedAt);
+    return this.now() - Math.max(this.#provenAt, this.#startedAt);
   }
 
   /**
@@ -102,12 +117,9 @@ export class Staleness {
    * Whether the lease of a successful barrier is still valid, or this node needs none. Unlike `isStale`, it gives a node
    * that has just started no time to pass its first barrier.
    */
-  get isConfirmed(): boolean {
-    return this.#isConfirmedAt(this.#clock.now());
-  }
-
-  #isConfirmedAt(time: number): boolean {
-    return time - this.#provenAt <= this.#leaseMs || this.#replica.hasAllWrites?.() === true;
+  isConfirmed(needs: Needs, time = this.now()): boolean {
+    const provenAt = needs === 'writes' ? this.#provenAt : Math.max(this.#provenAt, this.#releasesProvenAt);
+    return time - provenAt <= this.#leaseMs || this.#replica.hasAllWrites?.() === true;
   }
 
   /**
@@ -115,16 +127,17 @@ export class Staleness {
    * Resolves to false if a later barrier fails, and at once if this node has had no leader for longer than an election
    * takes. The calls share the probes, so guests cause no load on the leader.
    */
-  async confirm(): Promise<boolean> {
+  async confirm(needs: Needs): Promise<boolean> {
     if (this.#hasLostLeader) return false;
     const { promise, resolve } = Promise.withResolvers<boolean>();
-    this.#confirmations.add({ begunAt: this.#clock.now(), resolve });
+    this.#confirmations.add({ begunAt: this.now(), needs, resolve });
     if (this.#openProbes === 0) void this.#probe();
+    if (this.#openReleaseProbes === 0) void this.#probeReleases();
     return await promise;
   }
 
   get #hasLostLeader(): boolean {
-    return !this.#replica.status().hasLeader && this.#clock.now() - this.#leaderSeenAt > this.#staleAfterMs;
+    return !this.#replica.status().hasLeader && this.now() - this.#leaderSeenAt > this.#staleAfterMs;
   }
 
   /**
@@ -133,7 +146,7 @@ export class Staleness {
    */
   get mayBeElecting(): boolean {
     const electionMs = (PROBES_PER_ELECTION * this.#staleAfterMs) / PROBES_PER_BOUND;
-    return Number.isFinite(electionMs) && this.#clock.now() - this.#provenAt < electionMs;
+    return Number.isFinite(electionMs) && this.now() - this.#provenAt < electionMs;
   }
 
   /**
@@ -152,7 +165,7 @@ export class Staleness {
   /** Records that a read barrier which began at this time has succeeded. */
   noteProof(begunAt: number): void {
     this.#provenAt = Math.max(this.#provenAt, begunAt);
-    if (this.#clock.now() - begunAt < BARRIER_PATIENCE_MS) this.#timelyProofAt = this.#provenAt;
+    if (this.now() - begunAt < BARRIER_PATIENCE_MS) this.#timelyProofAt = this.#provenAt;
   }
 
   /** Calls `listener` with each probe while this node is stale, until the returned function is called. */
@@ -170,24 +183,36 @@ export class Staleness {
   /** Resolves the calls of `confirm` that have their proof, and fails the others if they began by `failsUntil`. */
   #settleConfirmations(failsUntil: number): void {
     for (const confirmation of this.#confirmations) {
-      const isConfirmed = this.#isConfirmedAt(confirmation.begunAt);
-      if (!isConfirmed && confirmation.begunAt > failsUntil) return;
+      const isConfirmed = this.isConfirmed(confirmation.needs, confirmation.begunAt);
+      if (!isConfirmed && confirmation.begunAt > failsUntil) continue;
       this.#confirmations.delete(confirmation);
       confirmation.resolve(isConfirmed);
     }
   }
 
   #tick(): void {
-    const now = this.#clock.now();
+    const now = this.now();
     if (this.#replica.status().hasLeader) this.#leaderSeenAt = now;
     this.#settleConfirmations(this.#hasLostLeader ? now : now - MAX_CONFIRM_MS);
     if (this.isStale) for (const listener of this.#listeners) listener();
+    if (this.#openProbes > 0) void this.#probeReleases();
     void this.#probe();
+  }
+
+  async #probeReleases(): Promise<void> {
+    if (this.#replica.releaseBarrier === undefined || this.#openReleaseProbes === MAX_OPEN_PROBES) return;
+    const begunAt = this.now();
+    this.#openReleaseProbes += 1;
+    const { type } = await this.#replica.releaseBarrier();
+    this.#openReleaseProbes -= 1;
+    if (type !== 'ready') return;
+    this.#releasesProvenAt = Math.max(this.#releasesProvenAt, begunAt);
+    this.#settleConfirmations(Number.NEGATIVE_INFINITY);
   }
 
   async #probe(): Promise<void> {
     if (this.#openProbes === MAX_OPEN_PROBES) return;
-    const begunAt = this.#clock.now();
+    const begunAt = this.now();
     const notePassed = this.#barrierTime?.begin();
     this.#openProbes += 1;
     const { type } = await this.#replica.readBarrier();

@@ -1,13 +1,18 @@
+import { suspendedMs } from '../../client/suspended-time.ts';
+
 /** The time source of this package. Tests provide their own. */
 export interface Clock {
   /** Milliseconds since an arbitrary start. Never decreases. */
   now(): number;
+  /** The total time that `now` may have missed while the machine was suspended. Default: 0. */
+  suspendedMs?(): number;
   /** Calls `run` about every `intervalMs` until the returned function is called. Does not keep the process alive. */
   every(intervalMs: number, run: () => void): () => void;
 }
 
 export const SYSTEM_CLOCK: Clock = {
   now: () => performance.now(),
+  suspendedMs,
   every(intervalMs, run) {
     const timer = setInterval(run, intervalMs);
     timer.unref();

@@ -49,6 +49,13 @@ class GuardedNode extends TenantNode {
     return this.pass(6);
   }
 
+  /** Only release barriers pass, as during a large write. */
+  lag(): Promise<void> {
+    this.stall();
+    Object.assign(this.replica, { releaseBarrier: async () => ({ type: 'ready' }) });
+    return this.pass(6);
+  }
+
   /** No barrier finishes until the returned function is called. */
   stall(): () => void {
     const { promise, resolve } = Promise.withResolvers<BarrierOutcome>();
@@ -110,6 +117,42 @@ describe('a stale node refuses', () => {
     node.replica.barrier = NO_QUORUM;
     vi.spyOn(node.clock, 'now').mockReturnValue(node.clock.now() + 5001);
     expect(await node.secret(DIRECT)).toBe(503);
+  });
+
+  test('after a suspend, which only the wall clock shows', async () => {
+    const node = await GuardedNode.open();
+    node.replica.barrier = NO_QUORUM;
+    Object.assign(node.clock, { suspendedMs: () => 5001 });
+    expect(await node.secret(DIRECT)).toBe(503);
+    node.replica.barrier = { type: 'ready' };
+    expect(await node.secret(DIRECT)).toBe('direct');
+  });
+
+  test("confd's long polls by resetting their connections, also one that it has served", async () => {
+    const node = await GuardedNode.open();
+    await node.register('local', '127.0.0.1');
+    const { port } = await listening(node.apps.metadataListener);
+    const agent = new http.Agent({ keepAlive: true });
+    onTestFinished(() => agent.destroy());
+    const poll = async (userAgent: string) => {
+      const path = `/self?wait=true&prev_version=${node.replica.version()}`;
+      const request = http.get({
+        host: '127.0.0.1',
+        port,
+        path,
+        agent,
+        headers: { 'user-agent': userAgent },
+      });
+      return await once(request, 'response').then(
+        ([response]) => response.resume().statusCode,
+        ({ code }) => code,
+      );
+    };
+    const held = poll('Go-http-client/1.1');
+    await vi.waitFor(() => expect(node.apps.budgets().waits.used).toBe(1));
+    await node.cutOff();
+    expect([await held, await poll('Go-http-client/1.1')]).toEqual(['ECONNRESET', 'ECONNRESET']);
+    expect(await poll('curl/8.0')).toBe(503);
   });
 
   test('after 5 s, even if a long election timeout delays the mark', async () => {
@@ -185,6 +228,41 @@ describe('a stale node holds a request', () => {
     node.replica.hasLeader = false;
     await node.pass(6);
     expect(await node.secret(DIRECT)).toBe(503);
+  });
+});
+
+describe('a lagging node that has applied the last release', () => {
+  test('serves the guests that it knows, marks its responses, and is ready', async () => {
+    const node = await GuardedNode.open();
+    await node.write('PUT', '/v1/ranges/10.9.0.0/24', { mapping: { node: '/nodes/direct' } });
+    await node.lag();
+    await node.pass(60);
+    for (const sent of [DIRECT, viaProxy('red'), { client: NIC }, { client: '10.9.0.7' }]) {
+      const { status, headers } = await node.metadata(SECRET_PATH, sent);
+      expect([status, headers.get('x-metad-stale')], JSON.stringify(sent)).toEqual([200, 'true']);
+    }
+    expect(await (await node.metadata(USER_DATA, DIRECT)).text()).toBe('direct');
+    expect((await node.manage('GET', '/ready')).status).toBe(200);
+    expect((await node.manage('GET', '/current')).status).toBe(503);
+  });
+
+  test('does not tell a guest that may just have been registered that it is unknown', async () => {
+    const node = await GuardedNode.open();
+    await node.lag();
+    const held = [SECRET_PATH, USER_DATA].map((path) => node.metadata(path, { client: '10.0.0.99' }));
+    await settle();
+    await node.pass(8);
+    for (const response of held) expect((await response).status).toBe(503);
+  });
+
+  test('refuses again when its release barriers fail', async () => {
+    const node = await GuardedNode.open();
+    await node.lag();
+    Object.assign(node.replica, { releaseBarrier: async () => NO_QUORUM });
+    await node.pass(6);
+    const held = node.secret(DIRECT);
+    await node.pass(8);
+    expect([await held, (await node.manage('GET', '/ready')).status]).toEqual([503, 503]);
   });
 });
 
