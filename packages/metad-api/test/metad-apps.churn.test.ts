@@ -1,11 +1,11 @@
 import { KEPT_LIMITS } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
 import { DEFAULT_METAD_SETTINGS } from '../src/core/settings.ts';
-import { Entitlements } from '../src/core/view/entitlement-cache.ts';
-import { RecordCache } from '../src/core/view/record-cache.ts';
+import { Clients } from '../src/core/view/clients.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
 import { HOST_GRANTS } from '../src/vm/grants/host-grants.ts';
 import { EndedHosts } from '../src/vm/isolation/ended-hosts.ts';
+import { RecordCache } from '../src/vm/records/record-cache.ts';
 import { ClientRecord, PathEntry } from '../src/vm/request-log/client-record.ts';
 import { FormerRecords } from '../src/vm/request-log/former-records.ts';
 import { TestNode } from './support/test-node.ts';
@@ -20,23 +20,26 @@ function start() {
 test('an entitlement is released once no client and no long poll can need it', async () => {
   const node = new TestNode();
   const feed = new ChangeFeed(node.replica, { ...DEFAULT_METAD_SETTINGS, maxWindowChanges: 4 });
-  const entitlements = new Entitlements(feed, 32, HOST_GRANTS);
+  const clients = new Clients(feed, 32, HOST_GRANTS);
   const [live, old, recent, unknown] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
   const writeAndSweep = async (count: number) => {
     for (let n = 0; n < count; n += 1) {
       await node.write('PUT', '/v1/data/other', `${feed.version}`);
-      entitlements.sweep();
+      clients.sweep();
     }
   };
   for (const client of [live, old, recent]) await node.allow(client, `/${client}`);
-  const [ofLive, , ofRecent] = [live, old, recent, unknown].map((client) => entitlements.current(client));
+  const [ofLive, , ofRecent] = [live, old, recent, unknown].map((client) => clients.of(client).entitlement());
   await node.write('DELETE', `/v1/rule?hosts=${old}`);
   await writeAndSweep(5);
   await node.write('DELETE', `/v1/rule?hosts=${recent}`);
   await writeAndSweep(1);
-  expect([live, unknown].map((client) => entitlements.known(client, feed.version))).toEqual([ofLive, null]);
-  for (const client of [old, recent]) entitlements.current(client);
-  const earlierOf = (client: string) => entitlements.earlier(client, feed.version)?.entitlement;
+  expect([live, unknown].map((client) => clients.of(client).knownEntitlement(feed.version))).toEqual([
+    ofLive,
+    null,
+  ]);
+  for (const client of [old, recent]) clients.of(client).entitlement();
+  const earlierOf = (client: string) => clients.of(client).earlierEntitlement(feed.version)?.entitlement;
   expect([old, recent].map(earlierOf)).toEqual([undefined, ofRecent]);
   await writeAndSweep(5);
   expect(earlierOf(recent)).toBeUndefined();
@@ -46,7 +49,7 @@ test('an entitlement that is read again after its eviction has the same id', asy
   const { node, feed } = start();
   await node.allow('10.0.0.1', '/a');
   await node.allow('10.0.0.2', '/b');
-  const idOf = (client: string) => new Entitlements(feed, 32, HOST_GRANTS).current(client).id;
+  const idOf = (client: string) => new Clients(feed, 32, HOST_GRANTS).of(client).entitlement().id;
   expect(idOf('10.0.0.1')).toBe(idOf('10.0.0.1'));
   expect(idOf('10.0.0.1')).not.toBe(idOf('10.0.0.2'));
 });

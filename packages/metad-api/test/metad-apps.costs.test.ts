@@ -59,7 +59,7 @@ test('a small write', async () => {
 test('a registration with 12 values', async () => {
   const { node, expectCosts } = await fleet();
   const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
-  await expectCosts(register, { ...ONE_PROPOSAL, reads: 12, applies: 26 });
+  await expectCosts(register, { ...ONE_PROPOSAL, reads: 12, applies: 24 });
 });
 
 test('an enrollment, and the later reads of its VM', async () => {
@@ -71,28 +71,40 @@ test('an enrollment, and the later reads of its VM', async () => {
     const response = await node.metadata('/latest/user-data', { client: '52:54:00:00:00:01@red' });
     expect(await response.text()).toBe('base');
   };
-  await expectCosts(read, { barriers: 1, proposals: 1, reads: 49, applies: 41 });
+  await expectCosts(read, { barriers: 1, proposals: 1, reads: 48, applies: 39 });
   await expectCosts(read, { ...LOCAL, barriers: 1, reads: 0 });
 });
 
-test.for([
-  { size: 'small', maxCachedClients: 1000, reads: 6 },
-  { size: 'large', maxCachedClients: 16, reads: 3 },
-])('a first read in a $size fleet', async ({ maxCachedClients, reads }) => {
-  const { node, expectCosts } = await fleet({ maxCachedClients });
+test('a first read caches nothing, and a second read caches its response', async () => {
+  const { node, expectCosts } = await fleet();
   const read = async () => {
     expect(node.apps.claimants.ofConnection('10.0.0.2').rank).toBe('client');
     expect(await node.json('/self', '10.0.0.2')).toMatchObject({ node: hostOf(2).data });
   };
-  await expectCosts(read, { ...LOCAL, reads });
+  const { bytes } = node.apps.cache();
+  await expectCosts(read, { ...LOCAL, reads: 3 });
+  expect(node.apps.cache().bytes).toBe(bytes);
+  await expectCosts(read, { ...LOCAL, reads: 1 });
   await expectCosts(read, { ...LOCAL, reads: 0 });
   const readRole = async () => expect(await node.json('/self/node/role', '10.0.0.2')).toBe('web');
   await expectCosts(readRole, { ...LOCAL, reads: 1 });
+});
+
+test('a repeated long poll reads nothing before it waits, even after unrelated writes', async () => {
+  const { node, expectCosts } = await fleet();
+  const hold = (query = '') => node.hold(`/self?wait=true${query}`, { client: '10.0.0.1' });
+  const first = await hold();
+  const version = await node.write('PUT', '/v1/data/nodes/host-1/role', 'db');
+  expect(await (await first.response).text()).toContain('db');
+  await node.write('PUT', '/v1/data/other', 'x');
+  await node.json('/self', '10.0.0.1');
+  await expectCosts(() => hold(`&prev_version=${version}`), { ...LOCAL, reads: 0 });
+  expect(node.apps.waiters()).toBe(1);
 });
 
 test('a first read that waits for its turn also reads only the owner of its address', async () => {
   const { node, expectCosts } = await fleet({ maxCachedClients: 16 });
   const hasTime = vi.spyOn(scheduler, 'hasTimeFor').mockReturnValue(false);
   onTestFinished(() => hasTime.mockRestore());
-  await expectCosts(() => node.json('/self', '10.0.0.2'), { ...LOCAL, reads: 5 });
+  await expectCosts(() => node.json('/self', '10.0.0.2'), { ...LOCAL, reads: 4 });
 });

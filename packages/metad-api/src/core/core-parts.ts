@@ -15,19 +15,12 @@ import { Staleness } from './read/staleness.ts';
 import type { Replica } from './replica.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
 import type { Caller } from './view/caller.ts';
-import { Entitlements } from './view/entitlement-cache.ts';
+import { Clients } from './view/clients.ts';
 import type { GrantSources } from './view/entitlements.ts';
-import { createOwners, type Owners } from './view/owners.ts';
 import { CatchUp } from './wait/catch-up.ts';
 import { ChangeFeed } from './wait/change-feed.ts';
 import { type Clock, SYSTEM_CLOCK } from './wait/deadlines.ts';
 import { Waiters } from './wait/waiters.ts';
-
-/**
- * The caches of address owners and of budget accounts have this many entries for each cached entitlement. Each read may
- * need an owner, and each connection an account. These entries are far smaller than an entitlement.
- */
-const RECORDS_PER_ENTITLEMENT = 8;
 
 /** Maximum wait for the change feed to publish changes that are already applied. It normally does so at once. */
 const PUBLISH_TIMEOUT_MS = 500;
@@ -38,11 +31,8 @@ export interface StateParts {
   readonly settings: MetadSettings;
   readonly clock: Clock;
   readonly feed: ChangeFeed;
-  readonly entitlements: Entitlements;
-  readonly owners: Owners;
+  readonly clients: Clients;
   readonly restoreHold: RestoreHold;
-  /** The capacity of a cache that has one small entry for each client. */
-  readonly maxRecords: number;
 }
 
 /** Everything that `MetadataApi` and `createManageApp` need to serve the original API. */
@@ -85,11 +75,9 @@ export function createStateParts(
   const { replica, clock = SYSTEM_CLOCK } = node;
   const settings = completeSettings(node.settings);
   const feed = new ChangeFeed(replica, settings);
-  const entitlements = new Entitlements(feed, settings.maxCachedClients, sources);
-  const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
-  const owners = createOwners(feed, maxRecords);
+  const clients = new Clients(feed, settings.maxCachedClients, sources);
   const restoreHold = new RestoreHold({ ...node, feed, clock });
-  return { replica, settings, clock, feed, entitlements, maxRecords, owners, restoreHold };
+  return { replica, settings, clock, feed, clients, restoreHold };
 }
 
 /**
@@ -97,19 +85,19 @@ export function createStateParts(
  * cache that a woken long poll reads must be created before this call.
  */
 export function createCoreParts(state: StateParts, options: CoreOptions = {}): CoreParts {
-  const { replica, settings, clock, feed, entitlements, owners, restoreHold } = state;
+  const { replica, settings, clock, feed, clients, restoreHold } = state;
   const { random = Math.random, maxLagOf } = options;
   const catchUpWith = (present: () => Version, catchUpTimeoutMs: number): CatchUp =>
     new CatchUp({ feed, clock, budget: waitBudget(settings), catchUpTimeoutMs, present });
   const catchUp = catchUpWith(() => feed.version, settings.catchUpTimeoutMs);
   const feedCatchUp = catchUpWith(() => feed.publishedVersion, PUBLISH_TIMEOUT_MS);
-  const waiters = new Waiters({ feed, entitlements, clock, random });
+  const waiters = new Waiters({ feed, clients, clock, random });
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, options.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, maxLagOf });
-  const staleGuard = new StaleGuard({ ...options, freshness, staleness, entitlements, restoreHold });
+  const staleGuard = new StaleGuard({ ...options, freshness, staleness, clients, restoreHold });
   const barriers = new SharedBarriers({ ...options, freshness, staleness, clock });
-  const scheduler = new ReadScheduler({ state: replica.state, feed, clock });
+  const scheduler = new ReadScheduler({ state: replica.state, feed, clock }, settings.maxWaiters);
   return {
     ...state,
     catchUp,
@@ -122,14 +110,14 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
     barriers,
     scheduler,
     waits: waitBudget(settings),
-    consistency: new GuestConsistency({ ...options, feed, freshness, barriers, catchUp, owners }),
-    reader: new CachedReader({ feed, clock, entitlements, scheduler, settings }),
+    consistency: new GuestConsistency({ ...options, feed, freshness, barriers, catchUp, clients }),
+    reader: new CachedReader({ feed, clock, clients, scheduler, settings }),
     transfers: new Transfers({
       maxReceivedBytes: settings.maxBodiesBytes,
       maxParsedBytes: settings.maxParsedBytes,
       maxSentBytes: settings.maxSentBytes,
     }),
-    patches: new PatchReader({ replica, feed, feedCatchUp, entitlements }),
+    patches: new PatchReader({ replica, feed, feedCatchUp }),
     stop() {
       for (const part of [feed, staleness, restoreHold, waiters, streams, catchUp, feedCatchUp]) part.stop();
     },

@@ -9,7 +9,7 @@ const SLICES_MS = {
   handshakes: 2,
   /** Other requests that arrived when the turn was already long. */
   requests: 2,
-  /** Reads of guests while large reads are queued. The newest runs first, so a later read need not wait for a burst. */
+  /** Reads of guests while large reads are queued. See `QueuedAttempts`. */
   attempts: 2,
   /** The ends of long polls, and other reactions to a change. */
   wakes: 2,
@@ -63,11 +63,6 @@ class Queue {
     this.#newest.push(task);
   }
 
-  /** Adds a task that runs before all others. */
-  unshift(task: Task): void {
-    this.#oldestLast.push(task);
-  }
-
   run(count: number): void {
     for (let left = count; left > 0; left -= 1) {
       if (this.#oldestLast.length === 0) this.#oldestLast = this.#newest.splice(0).reverse();
@@ -107,8 +102,7 @@ class Scheduler {
   add(name: QueueName, task: Task): void {
     const queue = this.#queues[name];
     if (queue.length === 0) queue.waitsSince = this.clock.now();
-    if (name === 'attempts') queue.unshift(task);
-    else queue.push(task);
+    queue.push(task);
     this.#requestTurn();
   }
 

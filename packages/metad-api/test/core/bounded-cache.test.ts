@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { BoundedCache } from '../../src/core/bounded-cache.ts';
 import { createRequestIds } from '../../src/core/http/observer.ts';
-import { Access } from '../../src/core/view/access.ts';
-import { type Entitlement, NO_ENTITLEMENT } from '../../src/core/view/entitlements.ts';
 import { Deadlines, type Timed } from '../../src/core/wait/deadlines.ts';
-import { type Indexed, WaiterIndex } from '../../src/core/wait/waiter-index.ts';
 import { ManualClock } from '../support/test-node.ts';
 
 describe('a bounded cache', () => {
@@ -93,59 +90,6 @@ describe('deadlines', () => {
     expect(expired).toEqual(['a', 'c']);
     expect(clock.timerCount).toBe(0);
   });
-});
-
-test('the waiter index finds waiters by visible path and by host, and removes them completely', () => {
-  interface Named extends Indexed<Named> {
-    readonly name: string;
-  }
-  const clock = new ManualClock();
-  const index = new WaiterIndex<Named>(clock);
-  const entitlement = (id: number, ...paths: string[]): Entitlement => {
-    const access = Access.ofRules(paths.map((path) => ({ path, mode: path === '/c/x' ? 0 : 1 })));
-    return { id, access, mapping: null, hasRules: true };
-  };
-  const some = entitlement(2, '/a/b', '/c', '/c/x');
-  const waiters: Named[] = [
-    { name: 'root', client: 'h1', path: '/', entitlement: entitlement(1, '/'), group: null },
-    { name: 'two', client: 'h1', path: '/', entitlement: some, group: null },
-    { name: 'alike', client: 'h2', path: '/', entitlement: { ...some, id: 3 }, group: null },
-    { name: 'nobody', client: null, path: '/', entitlement: NO_ENTITLEMENT, group: null },
-  ];
-  for (const waiter of waiters) index.add(waiter);
-  const at = (path: string): string[] => {
-    const found: string[] = [];
-    index.eachShown(path, ({ name }) => found.push(name));
-    return found;
-  };
-  expect([at('/a/b/x'), at('/a/b'), at('/a/bc'), at('/a'), at('/c/d/e'), at('/c/x/y')]).toEqual([
-    ['two', 'alike', 'root'],
-    ['two', 'alike', 'root'],
-    ['root'],
-    ['root'],
-    ['two', 'alike', 'root'],
-    ['root'],
-  ]);
-  expect(index.ofClient('h1').map(({ name }) => name)).toEqual(['root', 'two']);
-  expect(new Set(index.all())).toEqual(new Set(waiters));
-  index.delete(waiters[1] ?? expect.fail());
-  expect(at('/a/b')).toEqual(['alike', 'root']);
-  for (const waiter of waiters) index.delete(waiter);
-  expect([at('/a/b'), index.ofClient('h1'), index.ofClient('h2'), index.all()]).toEqual([[], [], [], []]);
-
-  const [root = expect.fail(), other = expect.fail()] = waiters;
-  const groupAfter = (ms: number) => {
-    index.delete(root);
-    clock.advance(ms);
-    index.add(other);
-    index.delete(other);
-    index.add(root);
-    return root.group;
-  };
-  const kept = groupAfter(0);
-  expect(groupAfter(1000)).toBe(kept);
-  expect(groupAfter(30_000)).not.toBe(kept);
-  expect(at('/a/b')).toEqual(['root']);
 });
 
 test('request IDs are unique, also between processes', () => {

@@ -24,6 +24,12 @@ export class ManualClock implements Clock {
     return this.#timers.size;
   }
 
+  /** The number of timers once the idle watches have expired. */
+  timersLater(): number {
+    this.advance(30_100);
+    return this.timerCount;
+  }
+
   now(): number {
     return this.#now;
   }

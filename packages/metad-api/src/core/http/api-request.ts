@@ -20,6 +20,8 @@ export interface ApiRequest {
   readonly socket: Socket | null;
   /** The budget account that this request is charged to. It is computed at each access, as few requests need it. */
   readonly claimant: BudgetAccount;
+  /** See `BudgetAccount.sharesConnection`. */
+  readonly sharesConnection?: boolean;
   /** Returns a header. `name` is in lower case. Repeated headers are joined by commas. */
   header(name: string): string | undefined;
   /** The unread body. It can be read once. */
@@ -57,6 +59,11 @@ export type BodyEnd = 'read' | 'brokenOff';
 
 /** A client that waits for a response, and may disconnect before it gets one. */
 export type Requester = Pick<ApiRequest, 'claimant' | 'onGone'>;
+
+/** Returns a requester with the same account, whose wait does not end when the client disconnects. */
+export function neverGone({ claimant }: Requester): Requester {
+  return { claimant, onGone: () => () => undefined };
+}
 
 /** The parts of a request that say who sent it. */
 export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'gatewayKey' | 'header'>;

@@ -144,7 +144,10 @@ export function lingerOnClose(incoming: IncomingMessage): void {
   };
 }
 
-const closeListeners = new WeakMap<Socket, CompactSet<() => void>>();
+/** A property of the socket, because each long poll sets it twice, and a WeakMap is slower. */
+const CLOSE_LISTENERS = Symbol('listeners for the end of the connection');
+
+type WatchedSocket = Socket & { [CLOSE_LISTENERS]?: CompactSet<() => void> };
 
 /**
  * Calls `listener` when the connection closes, or at once if it is closed. Returns a function that removes the
@@ -156,19 +159,21 @@ const closeListeners = new WeakMap<Socket, CompactSet<() => void>>();
  * Call it only for requests that stay open for a long time. While there are listeners, a client that closes its sending
  * half is considered disconnected: when a client disconnects, the server usually sees only this half-close.
  */
-export function onSocketClose(socket: Socket, listener: () => void): () => void {
+export function onSocketClose(socket: WatchedSocket, listener: () => void): () => void {
   if (socket.readableEnded) socket.destroy();
   if (socket.destroyed) {
     listener();
     return () => undefined;
   }
-  if (!closeListeners.has(socket)) socket.on('end', closeIfWatched).on('close', notifyListeners);
-  closeListeners.set(socket, withItem(listenersOf(socket), listener));
-  return () => closeListeners.set(socket, withoutItem(listenersOf(socket), listener));
+  if (socket[CLOSE_LISTENERS] === undefined) socket.on('end', closeIfWatched).on('close', notifyListeners);
+  socket[CLOSE_LISTENERS] = withItem(listenersOf(socket), listener);
+  return () => {
+    socket[CLOSE_LISTENERS] = withoutItem(listenersOf(socket), listener);
+  };
 }
 
-function listenersOf(socket: Socket): CompactSet<() => void> {
-  return closeListeners.get(socket) ?? null;
+function listenersOf(socket: WatchedSocket): CompactSet<() => void> {
+  return socket[CLOSE_LISTENERS] ?? null;
 }
 
 function closeIfWatched(this: Socket): void {

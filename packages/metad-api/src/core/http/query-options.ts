@@ -29,26 +29,48 @@ export function readConsistency(query: URLSearchParams | null, fallback: Consist
   return refuse(badOption('consistency', `expected "local" or "linearizable", not ${JSON.stringify(value)}`));
 }
 
-/** Whether the query has `consistency=linearizable`. It does not check the parameter: `readConsistency` does. */
-export function isLinearizable(query: URLSearchParams): boolean {
-  return query.get('consistency') === 'linearizable';
+/** How fresh the state must be for a request. */
+export interface Demand {
+  readonly consistency: Consistency;
+  readonly minVersion: Version | null;
+  /** The maximum age of the state in the response. Null when the request does not limit it. */
+  readonly maxLagMs: number | null;
 }
 
-/** Whether the request demands a minimum freshness, which may need a read barrier. */
-export function asksForFreshness(query: URLSearchParams): boolean {
-  return query.has('consistency') || query.has('max_lag');
+export const ANY_STATE: Demand = { consistency: 'local', minVersion: null, maxLagMs: null };
+
+/** Reads `consistency`, `min_version` and `max_lag`. `versionHeader` is like `min_version`, but is never refused. */
+export function readDemand(
+  query: URLSearchParams | null,
+  fallback: Consistency,
+  versionHeader: string | undefined,
+): Checked<Demand> {
+  const consistency = readConsistency(query, fallback);
+  if (consistency.type === 'problem') return consistency;
+  const text = query?.get('min_version') ?? null;
+  if (text !== null && isMistakenVersion(text))
+    return refuse(
+      badOption('min_version', `${JSON.stringify(text)} is not a version; pass a positive integer`),
+    );
+  const maxLag = readSeconds(query, 'max_lag');
+  if (maxLag.type === 'problem') return maxLag;
+  const least = Math.max(readVersion(text) ?? 0, readVersion(versionHeader ?? null) ?? 0);
+  if (consistency.value === 'local' && least === 0 && maxLag.value === null) return ok(ANY_STATE);
+  return ok({
+    consistency: consistency.value,
+    minVersion: least === 0 ? null : version(least),
+    maxLagMs: maxLag.value === null ? null : maxLag.value * 1000,
+  });
 }
 
 /**
- * The version of the state that the client has seen, from `prev_version` or its other spelling `pre_version`. Anything
- * but a positive integer is ignored.
+ * The version of the state that the client has seen, from `prev_version` or its other spelling `pre_version`. With 0,
+ * the client wants the current state soon, even if nothing changes: confd sends this value after it switches nodes.
+ * Anything else but a positive integer is ignored.
  */
 export function readPreviousVersion(query: URLSearchParams): Version | null {
-  return readVersion(previousVersionText(query));
-}
-
-function previousVersionText(query: URLSearchParams): string | null {
-  return query.get('prev_version') ?? query.get('pre_version');
+  const text = query.get('prev_version') ?? query.get('pre_version');
+  return text === '0' ? version(0) : readVersion(text);
 }
 
 /** Names that other APIs, or our own responses, use for a version, and misspellings of `prev_version`. */
@@ -70,31 +92,6 @@ export function findIgnoredVersion(query: URLSearchParams): string | null {
 /** A first long poll may send 0 or an empty value, so neither is a mistake. */
 export function isMistakenVersion(text: string): boolean {
   return !/^0*$/.test(text) && readVersion(text) === null;
-}
-
-/**
- * Whether the query has `prev_version=0`: the client wants the current state soon, even if nothing changes. confd sends
- * this value after it switches nodes.
- */
-export function wantsPresentState(query: URLSearchParams): boolean {
-  return previousVersionText(query) === '0';
-}
-
-/** The minimum version of the response: `min_version`, or the version header of an earlier response if that is newer. */
-export function readMinVersion(
-  query: URLSearchParams | null,
-  header: string | undefined,
-): Checked<Version | null> {
-  const text = query?.get('min_version') ?? null;
-  const asked = readVersion(text);
-  if (text !== null && isMistakenVersion(text)) {
-    return refuse(
-      badOption('min_version', `${JSON.stringify(text)} is not a version; pass a positive integer`),
-    );
-  }
-  const seen = readVersion(header ?? null);
-  if (asked === null || seen === null) return ok(asked ?? seen);
-  return ok(version(Math.max(asked, seen)));
 }
 
 /** Reads the `timeout` of a long poll. A value above the maximum is reduced to the maximum, not refused. */
@@ -121,18 +118,6 @@ export function readJitterMs(
   const seconds = readSeconds(query, 'jitter');
   if (seconds.type === 'problem') return seconds;
   return ok(Math.min(seconds.value ?? settings.waitJitterSeconds, MAX_JITTER_SECONDS) * 1000);
-}
-
-/** The maximum age of the state in the response. Null when the request does not limit it. */
-export function readMaxLagMs(query: URLSearchParams | null): Checked<number | null> {
-  const seconds = readSeconds(query, 'max_lag');
-  if (seconds.type === 'problem') return seconds;
-  return ok(seconds.value === null ? null : seconds.value * 1000);
-}
-
-/** The last event that the client of a stream has seen. Browsers send it in the header when they reconnect. */
-export function readLastEventId(query: URLSearchParams | null, header: string | undefined): Version | null {
-  return readCursorVersion(header ?? query?.get('last_event_id') ?? '');
 }
 
 /** Reads a parameter that is `true` or `false`, in upper or lower case. The default is false. */

@@ -2,7 +2,6 @@ import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import type { FreshnessResult } from '../read/freshness.ts';
-import { PLAIN_TEXT } from '../render/error-answer.ts';
 import type { AddressCallers, Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { Clock } from '../wait/deadlines.ts';
@@ -104,7 +103,7 @@ export class Admission {
     response: PendingResponse,
     caller: Caller,
   ): Promise<Checked<Caller>> {
-    response.addressTo(caller, PLAIN_TEXT);
+    response.addressTo(caller);
     const problem = await check;
     return problem === null ? ok(this.#parts.callers.identify(response.request)) : refuse(problem);
   }

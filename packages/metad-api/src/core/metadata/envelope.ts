@@ -5,7 +5,7 @@ import { CONTENT_TYPE } from '../http/negotiate.ts';
 import { STATUS_OF } from '../http/problem.ts';
 import type { ClientCopy } from '../patch/client-copy.ts';
 import { contentOf } from '../patch/patch-answer.ts';
-import type { EnvelopeNotes } from '../read/cache-notes.ts';
+import type { ReadNotes } from '../read/answer-keys.ts';
 
 const END = '}';
 const END_BYTES = Buffer.from(END);
@@ -20,7 +20,7 @@ const END_BYTES = Buffer.from(END);
 export function inEnvelope(
   answer: Answer,
   stale: boolean,
-  { access, copy }: Pick<EnvelopeNotes, 'access'> & { readonly copy: ClientCopy | null },
+  { access, copy }: Pick<ReadNotes, 'access'> & { readonly copy: ClientCopy | null },
 ): Answer {
   const { status, version } = answer;
   const { ETag } = answer.headers;

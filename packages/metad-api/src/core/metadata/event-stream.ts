@@ -9,8 +9,8 @@ import { isEmptyPatch, patchStreamEvent } from '../patch/patch-answer.ts';
 import { scheduler } from '../scheduler.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Clock, Deadlines, type Timed } from '../wait/deadlines.ts';
-import type { WaitEnd, Waiter, WaitListener, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
+import type { WaitEnd, WaitListener, WaitQuery, Watch } from '../wait/watch.ts';
 import { heartbeat, OPENING, STOPPING, type StateEvent, stateEventOf } from './state-event.ts';
 
 interface StreamRequest extends WaitQuery {
@@ -49,7 +49,7 @@ const MAX_UNREAD_HEARTBEATS = 4;
  * A waiting stream holds no promise or closure from its last event. With thousands of streams, moving such objects to the
  * old generation and collecting them there would take a fifth of the time.
  */
-export class EventStream implements Timed, WaitListener<WaitQuery> {
+export class EventStream implements Timed, WaitListener {
   /** The deadline of the next heartbeat. */
   deadlineSlot: number | null = null;
   readonly fields: readonly string[];
@@ -57,7 +57,7 @@ export class EventStream implements Timed, WaitListener<WaitQuery> {
   readonly #streams: EventStreams;
   readonly #closed = Promise.withResolvers<void>();
   #sink: EventSink | null = null;
-  #waiter: Waiter | null = null;
+  #watch: Watch | null = null;
   /** Whether the client has yet to read what was sent. */
   #isBlocked = false;
   #unblock: (() => void) | null = null;
@@ -88,7 +88,7 @@ export class EventStream implements Timed, WaitListener<WaitQuery> {
 
   /** For the request log: whether the client has been sent all published changes that it sees. */
   get isCurrent(): boolean {
-    return !this.#isBlocked && this.#waiter?.state === 'waiting';
+    return !this.#isBlocked && this.#watch?.state === 'waiting';
   }
 
   /** Resolves when the client or this node has closed the stream. */
@@ -145,8 +145,7 @@ export class EventStream implements Timed, WaitListener<WaitQuery> {
     const id = this.#advanceEventId();
     // In a stream of patches, the last id must remain the cursor that the next patch repeats as its base.
     if (!this.#isWithinEvent) this.#write(sink, heartbeat(copy === null ? id : null));
-    if (this.#waiter !== null && copy?.fault === 'expired')
-      this.#streams.waiters.end(this.#waiter, 'changed');
+    if (this.#watch !== null && copy?.fault === 'expired') this.#streams.waiters.end(this.#watch, 'changed');
     if ((await this.#request.findProblem()) !== null) this.stop();
   }
 
@@ -155,12 +154,12 @@ export class EventStream implements Timed, WaitListener<WaitQuery> {
     else {
       this.#writtenVersion = since;
       const options = { since, jitterMs: this.#request.jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
-      this.#waiter = this.#streams.waiters.hold(this.#request, options, this);
+      this.#watch = this.#streams.waiters.hold(this.#request, options, this);
     }
   }
 
-  onWaitEnd(_: WaitQuery, end: WaitEnd, unchangedUntil: number): void {
-    this.#waiter = null;
+  onWaitEnd(end: WaitEnd, unchangedUntil: number): void {
+    this.#watch = null;
     if (this.#request.copy !== null) this.#request.copy.unchangedUntil = unchangedUntil;
     void this.#sendNext(end);
   }
@@ -246,7 +245,7 @@ export class EventStream implements Timed, WaitListener<WaitQuery> {
    */
   #advanceEventId(): Version | null {
     // Once the wait has ended, there may be a change that is not sent yet.
-    if (this.#waiter?.state !== 'waiting') return null;
+    if (this.#watch?.state !== 'waiting') return null;
     const version = this.#streams.settledVersion;
     if (version === null || (this.#lastId !== null && version <= this.#lastId)) return null;
     this.#lastId = this.#writtenVersion = version;
@@ -267,7 +266,7 @@ export class EventStream implements Timed, WaitListener<WaitQuery> {
   #finish(end: WaitEnd): void {
     if (this.#end !== null) return;
     this.#end = end;
-    if (this.#waiter !== null) this.#streams.waiters.end(this.#waiter, end);
+    if (this.#watch !== null) this.#streams.waiters.end(this.#watch, end);
     this.#unblock?.();
   }
 }

@@ -1,26 +1,23 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
-import { prefersEvents } from '../http/negotiate.ts';
 import { notReached, type Problem, STOPPING } from '../http/problem.ts';
-import { isWait } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
 import { checkInTurn, type Freshness, type FreshnessResult } from '../read/freshness.ts';
 import type { SharedBarriers } from '../read/shared-barriers.ts';
 import type { Caller } from '../view/caller.ts';
+import type { Client } from '../view/client.ts';
+import type { Clients } from '../view/clients.ts';
 import { FAVICON } from '../view/mapping.ts';
-import type { Owners } from '../view/owners.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import { readNamedVersions } from './named-versions.ts';
 import type { PendingResponse } from './pending-response.ts';
-import { isLongPollOrStream } from './request-kinds.ts';
 
 interface ConsistencyParts {
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
   readonly barriers: SharedBarriers;
   readonly catchUp: CatchUp;
-  readonly owners: Owners;
+  readonly clients: Clients;
   readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
 }
 
@@ -47,9 +44,12 @@ export class GuestConsistency {
     return lacksBarrier(response) && !response.isLinearizable;
   }
 
-  /** Like `isBoot`, but leaves out long polls, which pass their barrier only when they end. */
+  /**
+   * Like `isBoot`, but leaves out long polls, which pass their barrier only when they end. A long poll must begin
+   * immediately. While waiting for a barrier, it could miss a change, or be attributed to the next owner of its address.
+   */
   isBootAtAdmission(response: PendingResponse): boolean {
-    return this.isBoot(response) && !isLongPoll(response);
+    return this.isBoot(response) && !response.options.isLongPoll;
   }
 
   /**
@@ -59,18 +59,18 @@ export class GuestConsistency {
   needsBarrierAtAdmission(response: PendingResponse, caller: Caller): boolean {
     // A lagging node may not know yet that the sender is a proxy of its network.
     if (caller.refusal && caller.refusal.reason !== 'notFound' && caller.namedBy !== 'networks') return false;
-    if (caller.client === null) return lacksBarrier(response) && !isLongPoll(response);
+    if (caller.client === null) return lacksBarrier(response) && !response.options.isLongPoll;
     if (caller.refusal !== undefined) return lacksBarrier(response);
     const { method } = response.request;
     // A session token is bound to the owner of the address. If a lagging node issued a token for the previous owner,
     // that token would later be refused.
     if (method === 'PUT') return lacksBarrier(response);
-    return method === 'POST' && this.isUnknown(response, caller.client);
+    return method === 'POST' && this.isUnknown(response, this.#parts.clients.of(caller.client));
   }
 
   /** Whether the client's address has no owner on this node, and no barrier has confirmed that. */
-  isUnknown(response: PendingResponse, client: string | null): boolean {
-    return lacksBarrier(response) && (client === null || this.#parts.owners.get(client) === null);
+  isUnknown(response: PendingResponse, client: Client): boolean {
+    return lacksBarrier(response) && client.owner() === null;
   }
 
   /**
@@ -90,30 +90,26 @@ export class GuestConsistency {
    * current state.
    */
   ensure(response: PendingResponse, atMostMs?: number): FreshnessResult {
-    const { feed, freshness } = this.#parts;
-    const { request, query } = response;
-    const { newest } = readNamedVersions(request, query);
-    const minVersionHeader = isLongPollOrStream(request, query) ? '' : request.header('x-metad-version');
-    const ensureFreshness = (): FreshnessResult =>
-      checkInTurn(freshness.ensure(request, query, 'local', minVersionHeader), () => {
-        response.followOwner();
-        if (response.isLinearizable) response.barrier = 'passed';
-        return null;
-      });
-    return newest <= feed.version
-      ? ensureFreshness()
-      : this.#catchUp(response, newest, ensureFreshness, atMostMs);
+    const { newest } = response.options;
+    return newest <= this.#parts.feed.version
+      ? this.#meetDemand(response)
+      : this.#catchUp(response, newest, atMostMs);
   }
 
-  async #catchUp(
-    response: PendingResponse,
-    newest: Version,
-    ensureFreshness: () => FreshnessResult,
-    atMostMs?: number,
-  ): Promise<Problem | null> {
+  #meetDemand(response: PendingResponse): FreshnessResult {
+    const check = this.#parts.freshness.meet(response.options.demand, response.request);
+    if (!response.isLinearizable) return check;
+    return checkInTurn(check, () => {
+      response.followOwner();
+      response.barrier = 'passed';
+      return null;
+    });
+  }
+
+  async #catchUp(response: PendingResponse, newest: Version, atMostMs?: number): Promise<Problem | null> {
     const { feed, barriers, catchUp } = this.#parts;
     const reach = async (): Promise<Problem | null> => {
-      const problem = await ensureFreshness();
+      const problem = await this.#meetDemand(response);
       if (problem !== null || response.isLinearizable) return problem;
       return (await catchUp.reaches(newest, response.request, atMostMs)) === 'stopped' ? STOPPING : null;
     };
@@ -131,14 +127,6 @@ export class GuestConsistency {
 }
 
 /** Proxies use the favicon for their health checks, so it never waits. */
-function lacksBarrier({ barrier, query, path }: PendingResponse): boolean {
-  return barrier === null && path !== FAVICON && query?.get('consistency') !== 'local';
-}
-
-/**
- * A long poll must begin immediately. While waiting for a barrier, it could miss a change, or be attributed to the next
- * owner of its address.
- */
-function isLongPoll({ request, query }: PendingResponse): boolean {
-  return query !== null && isWait(query) && !prefersEvents(request.header('accept'));
+function lacksBarrier({ barrier, options, path }: PendingResponse): boolean {
+  return barrier === null && path !== FAVICON && options.consistency !== 'local';
 }

@@ -1,9 +1,10 @@
 import type { Change } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { Groups } from '../../core/compact-set.ts';
-import { scheduler } from '../../core/scheduler.ts';
-import type { Clock } from '../../core/wait/deadlines.ts';
+import { type CompactSet, itemsOf, withItem, withoutItem } from '../compact-set.ts';
 import { clusterTimeOf } from '../replica.ts';
+import { scheduler } from '../scheduler.ts';
+import type { Client } from '../view/client.ts';
+import type { Clock } from '../wait/deadlines.ts';
 import type { Permit, PermitHolder, PermitParts, Permits } from './permits.ts';
 
 /** How often expiry is polled. It is not scheduled, because tokens expire by the cluster's time, which can jump. */
@@ -26,8 +27,8 @@ interface OpenParts extends PermitParts {
  */
 export class OpenPermits {
   readonly #parts: OpenParts;
-  /** By client, so that a change of one client costs the others nothing. */
-  readonly #permits = new Groups<string | null, Permit>();
+  /** Each permit is in its client's record, so that a change of one client costs the others nothing. */
+  readonly #clients: ReadonlyMap<string | null, Client>;
   /**
    * The permits of clients that were identified by an instance id. Any host may get or lose that id, and the change does
    * not specify the client.
@@ -44,36 +45,39 @@ export class OpenPermits {
 
   constructor(parts: OpenParts) {
     this.#parts = parts;
+    this.#clients = parts.clients.pinned;
     parts.feed.listen((changes) => {
       // A replaced state may have other owners, or another policy, at the same version.
       if (changes.some(({ type }) => type === 'reset')) parts.permits.invalidateChecks();
-      if (!this.#permits.isEmpty) this.#onChanges(changes);
+      if (this.#clients.size > 0) this.#onChanges(changes);
     });
   }
 
   add(permit: Permit, holder: PermitHolder): void {
     permit.holder = holder;
-    this.#permits.add(permit.caller.client, permit);
+    permit.client = this.#parts.clients.pin(permit.client);
+    permit.client.permits = withItem(permit.client.permits, permit);
     if (permit.caller.namedBy === 'instance') this.#ofInstances.add(permit);
     this.#watchExpiry(permit);
   }
 
   delete(permit: Permit): void {
-    this.#permits.delete(permit.caller.client, permit);
-    this.#ofInstances.delete(permit);
-    this.#toRecheck.delete(permit);
+    if (permit.holder === null) return;
+    permit.holder = null;
+    permit.client.permits = withoutItem(permit.client.permits, permit);
+    this.#parts.clients.maybeUnpin(permit.client);
+    if (permit.caller.namedBy === 'instance') this.#ofInstances.delete(permit);
+    if (this.#toRecheck.size > 0) this.#toRecheck.delete(permit);
   }
 
   /** Checks all permits again. Call it after a change of trust that is not in the state, such as new Neutron secrets. */
   recheckAll(): void {
     this.#parts.permits.invalidateChecks();
-    for (const client of this.#permits.keys()) this.#markForRecheck(client);
+    for (const client of this.#clients.keys()) this.#markForRecheck(client);
     if (!this.#isChecking) this.#check();
   }
 
   stop(): void {
-    this.#permits.clear();
-    this.#ofInstances.clear();
     this.#toRecheck.clear();
     this.#forgetExpiry();
   }
@@ -88,7 +92,7 @@ export class OpenPermits {
     const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
     this.#policy = policy;
     const networks = new Set(changes.flatMap((change) => (change.type === 'network' ? change.hosts : [])));
-    for (const client of concernsAll || networks.size > 0 ? this.#permits.keys() : [])
+    for (const client of concernsAll || networks.size > 0 ? this.#clients.keys() : [])
       if (concernsAll || client === null || networks.has(networkNameOf(client))) this.#markForRecheck(client);
     for (const change of changes)
       if ('hosts' in change && change.type !== 'network')
@@ -98,8 +102,12 @@ export class OpenPermits {
     if (!this.#isChecking) this.#check();
   }
 
+  #permitsOf(client: string | null): Iterable<Permit> {
+    return itemsOf((this.#clients.get(client)?.permits ?? null) as CompactSet<Permit>);
+  }
+
   #markForRecheck(client: string | null): void {
-    for (const permit of this.#permits.get(client)) this.#toRecheck.add(permit);
+    for (const permit of this.#permitsOf(client)) this.#toRecheck.add(permit);
   }
 
   #watchExpiry({ expiresAt }: Permit): void {
@@ -116,10 +124,10 @@ export class OpenPermits {
 
   #sweepIfDue(): void {
     const now = clusterTimeOf(this.#parts.replica);
-    if (!this.#permits.isEmpty && now < this.#nextExpiry) return;
+    if (this.#clients.size > 0 && now < this.#nextExpiry) return;
     this.#forgetExpiry();
-    for (const client of this.#permits.keys()) {
-      for (const permit of this.#permits.get(client)) {
+    for (const client of this.#clients.keys()) {
+      for (const permit of this.#permitsOf(client)) {
         if (permit.expiresAt <= now) this.#toRecheck.add(permit);
         else this.#watchExpiry(permit);
       }
@@ -136,8 +144,9 @@ export class OpenPermits {
       const end = this.#parts.permits.findEnd(permit);
       if (end === null) this.#watchExpiry(permit);
       else {
+        const { holder } = permit;
         this.delete(permit);
-        permit.holder?.withdraw(end);
+        holder?.withdraw(end);
       }
     }
     this.#isChecking = this.#toRecheck.size > 0;

@@ -10,7 +10,6 @@ import {
   LAST_STATE_HEADER,
   STALE_HEADER,
 } from '../http/headers.ts';
-import type { Form } from '../http/negotiate.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
 import {
   NOT_FOUND,
@@ -20,27 +19,29 @@ import {
   REASSIGNED,
   STATUS_OF,
 } from '../http/problem.ts';
-import { isLinearizable } from '../http/query-options.ts';
-import type { Target } from '../http/target.ts';
+import { parseTarget } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { ClientCopy } from '../patch/client-copy.ts';
-import type { EnvelopeNotes } from '../read/cache-notes.ts';
+import type { ReadNotes } from '../read/answer-keys.ts';
 import type { Freshness } from '../read/freshness.ts';
-import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
+import { errorAnswer } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
+import type { MetadSettings } from '../settings.ts';
 import type { Caller } from '../view/caller.ts';
+import type { Client } from '../view/client.ts';
 import { FAVICON, SELF } from '../view/mapping.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
-import { readNamedVersions } from './named-versions.ts';
+import { WRONG_PORT } from './mistake-fields.ts';
 import type { OpenPermits } from './open-permits.ts';
 import type { Permit, PermitEnd, PermitParts, Permits } from './permits.ts';
-import { isLongPollOrStream } from './request-kinds.ts';
+import { type ReadOptions, readOptions } from './read-options.ts';
 import type { ObservedRequest, OpenRequest, RefusalReason, RequestRecorder } from './request-recorder.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
 /** What all responses of a node share. The optional parts come from features. */
 export interface ResponseParts extends PermitParts {
+  readonly settings: MetadSettings;
   readonly transfers: Transfers;
   readonly freshness: Freshness;
   /** Null if no web page may read from this node. Most reads then skip the lookup of `Origin`. */
@@ -52,6 +53,9 @@ export interface ResponseParts extends PermitParts {
   readonly adaptForProxy?: (answer: Answer, caller: Caller) => Answer;
 }
 
+/** Null if a long poll or a stream responds later. */
+export type Reply = Answer | null | Promise<Answer | null>;
+
 /**
  * The state of one request to the metadata port. It sends one `Answer` or one stream, and reports the result to the
  * observer and the request log.
@@ -60,34 +64,30 @@ export interface ResponseParts extends PermitParts {
  * needs a new session token, or at a handover: when its address gets another owner. The request is then withdrawn: it
  * gets a refusal instead.
  */
-export class PendingResponse implements ObservedRequest, EnvelopeNotes {
+export class PendingResponse implements ObservedRequest, ReadNotes {
   readonly request: ApiRequest;
+  /** The canonical path. Null if the target is invalid, and `pathProblem` then says why. */
+  readonly path: string | null;
+  readonly pathProblem: Problem | null;
+  readonly options: ReadOptions;
+  /** Null until the sender is identified. */
+  caller: Caller | null = null;
+  /** The record of `caller.client`. */
+  client: Client;
+  /** What a client that has requested patches already has. */
+  copy: ClientCopy | null = null;
   /** The outcome of a read barrier that began after the request. After a failed one, the response is marked as stale. */
   barrier: 'passed' | 'failed' | null = null;
   /** Additional header fields: see mistake-fields.ts. */
-  mistakeFields: readonly string[] | null = null;
-  /**
-   * The field `access` of the envelope. The code that builds the response sets this field, so that the field and the
-   * body come from the same version.
-   */
-  access: EnvelopeNotes['access'] = null;
-
-  // Notes for the request log, which sets `entry`. The response cache sets the other two: see `CacheNotes`.
+  mistakeFields: readonly string[] | null;
+  access: ReadNotes['access'] = null;
+  sameSince: ReadNotes['sameSince'] = null;
   entry: ObservedRequest['entry'];
-  bookmark: ObservedRequest['bookmark'] = null;
-  sameSince: ObservedRequest['sameSince'] = null;
 
-  #target: Target | null = null;
-  #caller: Caller | null = null;
-  #claim: ObservedRequest['claim'] = null;
-  #hasEnvelope = false;
-  #copy: ClientCopy | null = null;
   #refusalNote: { readonly reason: RefusalReason; readonly fields: readonly string[] } | null = null;
   /** Set when a read is admitted. No data are sent after its permit has ended. */
   #permit: Permit | null = null;
-  #awaitsBarrier = false;
   #onWithdrawn: ((end: PermitEnd) => void) | null = null;
-  #form: Form = PLAIN_TEXT;
   #auditsDenial = false;
   #hasBegun = false;
   #isWithdrawn = false;
@@ -97,42 +97,33 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   #route: string;
   readonly #parts: ResponseParts;
 
-  constructor(
-    request: ApiRequest,
-    to: { readonly writer: ResponseWriter; readonly exchange: Exchange },
-    parts: ResponseParts,
-  ) {
+  constructor(request: ApiRequest, writer: ResponseWriter, exchange: Exchange, parts: ResponseParts) {
     this.request = request;
-    this.#writer = to.writer;
-    this.#exchange = to.exchange;
-    this.#route = metadataRoute(request.target);
+    this.#writer = writer;
+    this.#exchange = exchange;
     this.#parts = parts;
+    this.client = parts.clients.of(null);
+    const target = parseTarget(request.target, parts.settings);
+    const isValid = target.type === 'ok';
+    this.path = isValid ? target.value.path : null;
+    this.pathProblem = isValid ? null : target.problem;
+    this.options = readOptions(request, isValid ? target.value.query : this.query, parts);
+    this.mistakeFields = this.path?.startsWith('/v1/') ? WRONG_PORT : null;
+    const routes = isAtOrBelow(this.path ?? request.target, SELF) ? SELF_ROUTES : ROUTES;
+    this.#route = this.options.isLongPoll ? routes.wait : routes.read;
   }
 
-  /** The canonical path. Null if the target is invalid. */
-  get path(): string | null {
-    return this.#target?.path ?? null;
-  }
-
-  get query(): URLSearchParams | null {
-    return this.#target?.query ?? null;
-  }
-
-  get caller(): Caller | null {
-    return this.#caller;
+  /** Parses the query again, for a parameter that is not among the `options`. */
+  get query(): URLSearchParams {
+    return new URLSearchParams(this.request.target.replace(/^[^?]*/, ''));
   }
 
   get claim(): ObservedRequest['claim'] {
-    return this.#claim;
+    return this.options.claim;
   }
 
   get hasEnvelope(): boolean {
-    return this.#hasEnvelope;
-  }
-
-  /** Null unless the client has requested patches. */
-  get copy(): ClientCopy | null {
-    return this.#copy;
+    return this.options.hasEnvelope;
   }
 
   get refusalReason(): RefusalReason | null {
@@ -140,8 +131,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   }
 
   get isLinearizable(): boolean {
-    const { query } = this;
-    return query !== null && isLinearizable(query);
+    return this.options.consistency === 'linearizable';
   }
 
   /** Whether the response has begun. A withdrawn request gets its response before its processing has finished. */
@@ -183,31 +173,16 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#parts.recorder?.noteProgress(this);
   }
 
-  setTarget(target: Target): void {
-    this.#target = target;
-  }
-
-  /** Records the guest's statement, in the query, that it has applied a version or has failed to apply it. */
-  noteClaim(claim: ObservedRequest['claim']): void {
-    this.#claim = claim;
-  }
-
   /** Records why a feature refuses the caller: for the request log, and in header fields of the response. */
   noteRefusal(note: { reason: RefusalReason; fields: readonly string[] } | null): void {
     this.#refusalNote = note;
   }
 
-  /** Sets how the body is wrapped. `copy` is what a client that applies patches already has. */
-  wrapAs(hasEnvelope: boolean, copy: ClientCopy | null): void {
-    this.#hasEnvelope = hasEnvelope;
-    this.#copy = copy;
-  }
-
-  /** Sets the client that gets the response, and the format that it accepts. */
-  addressTo(caller: Caller, form: Form): void {
-    this.#caller = caller;
+  /** Sets the client that gets the response. */
+  addressTo(caller: Caller): void {
+    this.caller = caller;
+    this.client = this.#parts.clients.of(caller.client);
     this.#exchange.client = caller.client ?? undefined;
-    this.#form = form;
   }
 
   /** Sets the route under which the metrics count the request. With `auditsDenial`, a 401 or 403 is audited. */
@@ -217,17 +192,16 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   }
 
   /** Obtains the permit to send data to the caller. Returns a problem if it is refused. */
-  admit(caller: Caller, awaitsBarrier: boolean): Problem | null {
-    const permit = this.#parts.permits.issue(this.request, caller);
+  admit(caller: Caller): Problem | null {
+    const permit = this.#parts.permits.issue(this.request, caller, this.client);
     const problem = this.#parts.sessions?.admit(permit) ?? null;
     if (problem === null) this.#permit = permit;
-    this.#awaitsBarrier = awaitsBarrier;
     return problem;
   }
 
   /** From now on, the request ends when its address gets another owner. */
   followOwner(): void {
-    this.#permit?.followOwner(this.#parts.owners);
+    this.#permit?.followOwner();
   }
 
   /** Sets the function that ends the long poll of this request when its permit ends. */
@@ -252,19 +226,26 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#onWithdrawn?.(end);
   }
 
-  /** Sends the response. A promise resolves to null if a long poll or a stream responds later. */
-  send(answer: Answer | Promise<Answer | null>): void {
-    if (answer instanceof Promise) {
-      this.sendLater(answer);
-      if (!this.#hasBegun) this.#watchPermit();
-    } else this.#send(answer);
+  send(reply: Reply): void {
+    if (reply instanceof Promise) this.sendLater(reply);
+    else this.#send(reply);
+    if (!this.#hasBegun) this.#watchPermit();
   }
 
   /** Never sends at once. At the end of a long poll, the other wakes of the scheduler's group therefore go first. */
   sendLater(answer: Answer | Promise<Answer | null>): void {
-    Promise.resolve(answer)
-      .then((ready) => this.#send(ready))
-      .catch((error) => this.fail(error));
+    void Promise.resolve(answer).then(
+      (ready) => this.#sendOrFail(ready),
+      (error) => this.fail(error),
+    );
+  }
+
+  #sendOrFail(answer: Answer | null): void {
+    try {
+      this.#send(answer);
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   /** Logs an unexpected error, and sends 500, or 503 if the state is damaged. */
@@ -302,12 +283,12 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     if (this.#permit === null) return;
     // A linearizable read calls `followOwner` after its read barrier, because this node may know only an earlier owner
     // of the address before that.
-    if (!this.#awaitsBarrier) this.followOwner();
+    if (!this.isLinearizable) this.followOwner();
     this.#parts.openPermits.add(this.#permit, this);
   }
 
   #stopWatchingPermit(): void {
-    if (this.#permit?.holder) this.#parts.openPermits.delete(this.#permit);
+    if (this.#permit !== null) this.#parts.openPermits.delete(this.#permit);
   }
 
   #findEnd(): PermitEnd | null {
@@ -325,13 +306,14 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       assert(sessions !== undefined, 'only a permit with a token expires');
       return errorAnswer(sessions.expired, version);
     }
+    const { form } = this.options;
     const isHeld = isHeldRoute(this.#route);
     this.access = isHeld ? 'changed' : 'none';
-    if (isHeld) return problemAnswer(MISSING, this.#form, this.#versionBeforeHandover);
+    if (isHeld) return problemAnswer(MISSING, form, this.#versionBeforeHandover);
     // The response to any other read must be true at its version. So it is a 404 only if the sender certainly sees
     // nothing at that version. Otherwise the client must repeat the request.
     const emptyAt = permits.findVersionWithoutData(this.request);
-    return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
+    return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, form, emptyAt);
   }
 
   get #versionBeforeHandover(): Version {
@@ -375,10 +357,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
    * next long poll would skip changes. With an older version, the client would accept old data.
    */
   #keepingVersion(error: Answer): Answer {
-    const { request } = this;
-    // A target with an invalid path is not parsed.
-    const query = this.path === null ? new URLSearchParams(request.target.replace(/^[^?]*/, '')) : this.query;
-    const { seen, newest } = readNamedVersions(request, query);
+    const { request, options } = this;
+    const { seen, newest } = options;
     if (error === CONNECTION_RESET || (seen === null && newest === 0)) return error;
     const isBehind = newest > this.#parts.feed.version;
     const isFromOtherCluster = isBehind && this.barrier === 'passed';
@@ -389,8 +369,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
       return isValid ? error : errorAnswer(isBehind ? notReached(newest) : REASSIGNED, seen ?? newest);
     }
     // The Node.js client sends this header. Only a lower version makes its watch look for a new cluster.
-    const isPlainRead = !isLongPollOrStream(request, query);
-    if (isFromOtherCluster && isPlainRead && request.header('x-metad-version') !== undefined) return error;
+    if (isFromOtherCluster && !options.staysOpen && request.header('x-metad-version') !== undefined)
+      return error;
     const { wire: _, ...unprepared } = error;
     return { ...unprepared, version: seen ?? newest };
   }
@@ -421,10 +401,3 @@ function isDenial({ status }: Answer): boolean {
 // Route names for metrics. They are constants because a concatenated string is hashed again at each map lookup.
 const SELF_ROUTES = { read: '/self/*', wait: waitRoute('/self/*') };
 const ROUTES = { read: '/*', wait: waitRoute('/*') };
-
-function metadataRoute(target: string): string {
-  const mark = target.indexOf('?');
-  const path = mark < 0 ? target : target.slice(0, mark);
-  const { read, wait } = isAtOrBelow(path, SELF) ? SELF_ROUTES : ROUTES;
-  return mark >= 0 && /[?&]wait=true(?:&|$)/i.test(target) ? wait : read;
-}

@@ -4,8 +4,9 @@ import type { Sender } from '../http/api-request.ts';
 import type { Problem } from '../http/problem.ts';
 import { clusterTimeOf, type Replica } from '../replica.ts';
 import type { AddressCallers, Caller } from '../view/caller.ts';
-import type { Entitlements } from '../view/entitlement-cache.ts';
-import { isSameMachine, type Owner, type Owners, readOwner } from '../view/owners.ts';
+import type { Client } from '../view/client.ts';
+import type { Clients } from '../view/clients.ts';
+import { isSameMachine, type Owner, readOwner } from '../view/owners.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
 /** Why a permit has ended. `handover`: the guest has lost the address, or the request now identifies another client. */
@@ -24,6 +25,8 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export class Permit {
   readonly request: Sender;
   readonly caller: Caller;
+  /** The record of `caller.client`. `OpenPermits` may replace it: see `Clients.pin`. */
+  client: Client;
   /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
   owner: Owner | null | undefined;
   /**
@@ -46,17 +49,17 @@ export class Permit {
   key: KeyObject | null = null;
 
   /** `version` is the present one. A caller that was identified in an older state is checked again. */
-  constructor(request: Sender, caller: Caller, version: Version) {
+  constructor(request: Sender, caller: Caller, client: Client, version: Version) {
     this.request = request;
     this.caller = caller;
+    this.client = client;
     this.owner = caller.owner;
     this.validAt = caller.namedAt ?? version;
   }
 
   /** Ties the permit to the owner of its address or, if it is free, to the next owner. Every request that stays open needs this. */
-  followOwner(owners: Owners): void {
-    const { client } = this.caller;
-    if (client !== null) this.owner ??= owners.get(client);
+  followOwner(): void {
+    this.owner ??= this.client.owner();
   }
 }
 
@@ -81,8 +84,7 @@ export interface PermitParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly callers: AddressCallers;
-  readonly owners: Owners;
-  readonly entitlements: Entitlements;
+  readonly clients: Clients;
   /** Default: no client needs a token. */
   readonly sessions?: TokenCheck;
 }
@@ -97,8 +99,8 @@ export class Permits {
     this.#parts = parts;
   }
 
-  issue(request: Sender, caller: Caller): Permit {
-    const permit = new Permit(request, caller, this.#parts.feed.version);
+  issue(request: Sender, caller: Caller, client: Client): Permit {
+    const permit = new Permit(request, caller, client, this.#parts.feed.version);
     permit.checkedEpoch = this.#epoch;
     return permit;
   }
@@ -123,11 +125,11 @@ export class Permits {
 
   /** The present version, if a new request of this sender would certainly see nothing at it. Otherwise null. */
   findVersionWithoutData(request: Sender): Version | null {
-    const { feed, callers, entitlements } = this.#parts;
+    const { feed, callers, clients } = this.#parts;
     const namedAt = feed.version;
     const { client } = callers.identify(request);
     return feed.read((view, version) => {
-      const source = client && (readOwner(view, client) ?? entitlements.sources?.findRange(view, client));
+      const source = client && (readOwner(view, client) ?? clients.sources?.findRange(view, client));
       return !source && version === namedAt ? version : null;
     });
   }
@@ -142,10 +144,10 @@ export class Permits {
 
   #findNewOwner(permit: Permit): PermitEnd | null {
     const { client, namedBy } = permit.caller;
-    const { callers, owners } = this.#parts;
+    const { callers } = this.#parts;
     if (namedBy !== undefined && callers.identify(permit.request).client !== client) return 'handover';
     if (client === null || permit.owner === undefined) return null;
-    const now = owners.get(client);
+    const now = permit.client.owner();
     if (permit.owner !== null && !isSameMachine(permit.owner, now)) return 'handover';
     // The first owner of a NIC may be the enrolled host of another VM.
     if (permit.owner === null && now !== null && callers.identify(permit.request).refusal) return 'handover';

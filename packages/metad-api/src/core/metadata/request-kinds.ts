@@ -1,12 +1,10 @@
 import { type Answer, answerOf } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { NO_STORE, PREFLIGHT_HEADERS } from '../http/headers.ts';
-import { prefersEvents } from '../http/negotiate.ts';
 import { type Checked, ok } from '../http/problem.ts';
-import { isWait } from '../http/query-options.ts';
 import { PLAIN_TEXT } from '../render/error-answer.ts';
 
-// Classifies the requests to the metadata port, and provides the responses that do not depend on the state.
+// Special kinds of requests to the metadata port, and the responses that do not show the tree.
 
 export const PREFLIGHT = answerOf({
   form: PLAIN_TEXT,
@@ -15,25 +13,11 @@ export const PREFLIGHT = answerOf({
   headers: PREFLIGHT_HEADERS,
 });
 
-export function isLongPollOrStream(request: ApiRequest, query: URLSearchParams | null): boolean {
-  if (request.method !== 'GET') return false;
-  return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
-}
-
 /** confd sends Go's default user agent, and exactly this query. */
 export function isConfdPoll(request: ApiRequest): boolean {
   return (
     request.header('user-agent') === 'Go-http-client/1.1' &&
     /\?wait=true&prev_version=\d+$/.test(request.target)
-  );
-}
-
-/** Whether a header specifies a version that the client has seen. */
-export function hasConditions(request: ApiRequest): boolean {
-  return (
-    request.header('x-metad-version') !== undefined ||
-    request.header('if-none-match') !== undefined ||
-    request.header('last-event-id') !== undefined
   );
 }
 

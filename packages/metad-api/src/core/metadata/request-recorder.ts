@@ -2,8 +2,9 @@ import type { Claim } from '../../client/claim.ts';
 import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Checked } from '../http/problem.ts';
-import type { CacheNotes } from '../read/cache-notes.ts';
+import type { ReadNotes } from '../read/answer-keys.ts';
 import type { Caller } from '../view/caller.ts';
+import type { Client } from '../view/client.ts';
 
 /** Why a feature refuses a caller: a code, with parameters that only the feature and the recorder know. */
 export interface RefusalReason {
@@ -21,15 +22,15 @@ export interface OpenRequest {
 }
 
 /** A request to the metadata port, with everything that is known about it so far. */
-export interface ObservedRequest extends OpenRequest, Readonly<CacheNotes> {
+export interface ObservedRequest extends OpenRequest, Readonly<ReadNotes> {
   readonly request: ApiRequest;
   readonly requestId: string;
   readonly caller: Caller | null;
-  /** The canonical path. Null if the target is invalid, or was not parsed. */
+  readonly client: Client;
+  /** The canonical path. Null if the target is invalid. */
   readonly path: string | null;
   /** The guest's statement in this request that it has applied an earlier response, or has failed to apply it. */
   readonly claim: Claim | null;
-  readonly hasEnvelope: boolean;
   /** If set, this is recorded as the reason for any error. */
   readonly refusalReason?: RefusalReason | null;
   /** Belongs to the recorder. The core never reads it. */

@@ -4,7 +4,7 @@ import { type Problem, unavailable } from '../http/problem.ts';
 import { checkInTurn, type Freshness, type FreshnessResult } from '../read/freshness.ts';
 import type { Needs, Staleness } from '../read/staleness.ts';
 import type { Caller } from '../view/caller.ts';
-import type { Entitlements } from '../view/entitlement-cache.ts';
+import type { Clients } from '../view/clients.ts';
 import { NO_ENTITLEMENT } from '../view/entitlements.ts';
 import { isConfdPoll } from './request-kinds.ts';
 import type { RestoreHold } from './restore-hold.ts';
@@ -29,7 +29,7 @@ export interface StaleGuardOptions {
 interface GuardParts extends StaleGuardOptions {
   readonly freshness: Freshness;
   readonly staleness: Staleness;
-  readonly entitlements: Pick<Entitlements, 'current'>;
+  readonly clients: Clients;
   readonly restoreHold: RestoreHold;
   /** Whether more than its address shows that the caller is the machine for which this node has the data. */
   readonly isKnownMachine?: (caller: Caller) => boolean;
@@ -85,8 +85,7 @@ export class StaleGuard {
 
   /** A guest that this node does not know may have been registered by any write, and would take a 404 as final. */
   #needsOf({ client, refusal }: Caller): Needs {
-    const isKnown =
-      client !== null && !refusal && this.#parts.entitlements.current(client) !== NO_ENTITLEMENT;
+    const isKnown = !refusal && this.#parts.clients.of(client).entitlement() !== NO_ENTITLEMENT;
     return isKnown ? 'releases' : 'writes';
   }
 

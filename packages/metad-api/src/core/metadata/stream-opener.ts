@@ -3,17 +3,16 @@ import type { Answer } from '../http/answer.ts';
 import type { Budget } from '../http/budget.ts';
 import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
 import { type Checked, ok, refuse, STOPPING } from '../http/problem.ts';
-import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
 import { checkInTurn, type Freshness } from '../read/freshness.ts';
-import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { WaitQuery } from '../wait/waiter.ts';
+import type { WaitQuery } from '../wait/watch.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
+import type { Read } from './guest-reader.ts';
 import type { PendingResponse } from './pending-response.ts';
 import type { StaleGuard } from './stale-guard.ts';
 
@@ -29,7 +28,7 @@ const FIELDS = Object.entries({
 
 const EVENT_FORM = { format: 'json', pretty: false } as const;
 
-interface OpenerParts {
+export interface OpenerParts {
   readonly feed: ChangeFeed;
   readonly reader: CachedReader;
   readonly patches: PatchReader;
@@ -39,7 +38,6 @@ interface OpenerParts {
   readonly waits: Budget;
   readonly transfers: Transfers;
   readonly streams: EventStreams;
-  readonly settings: MetadSettings;
 }
 
 /** Checks requests for event streams, and starts the streams. */
@@ -51,22 +49,14 @@ export class StreamOpener {
   }
 
   /** Starts a stream and returns null. A HEAD request gets a response without events. */
-  async open(
-    { client, path, namedBy, guestAddress }: WaitQuery & Pick<MetadataQuery, 'guestAddress'>,
-    response: PendingResponse,
-  ): Promise<Checked<Answer | null>> {
-    const { feed, freshness, staleGuard, consistency, waits, streams, transfers, settings } = this.#parts;
-    const { request, query, copy, caller } = response;
-    const jitterMs = readJitterMs(query, settings);
-    if (jitterMs.type === 'problem') return jitterMs;
-    const maxLagMs = readMaxLagMs(query);
-    if (maxLagMs.type === 'problem') return maxLagMs;
+  async open({ client, path, namedBy, guestAddress, response }: Read): Promise<Checked<Answer | null>> {
+    const { feed, freshness, staleGuard, consistency, waits, streams, transfers } = this.#parts;
+    const { request, options, copy, caller } = response;
     let problem = await consistency.ensure(response);
     if (consistency.isUnknown(response, client)) problem ??= await consistency.passBarrier(response);
     if (problem !== null) return refuse(problem);
     if (streams.waiters.isStopped) return refuse(STOPPING);
-    const named = readLastEventId(query, request.header('last-event-id'));
-    const lastId = copy === null ? named : copy.waitsFrom(named);
+    const lastId = copy === null ? options.since : copy.waitsFrom(options.since);
     // The cluster has no such version, so the client has seen none of its states.
     const since = lastId !== null && lastId > feed.version ? null : lastId;
     response.checkPermit();
@@ -77,14 +67,14 @@ export class StreamOpener {
     if (share.type === 'problem') return share;
     const { claimant } = share.value;
     const question = { client, path, namedBy, form: EVENT_FORM, guestAddress, isEvent: true };
-    const checkLag = freshness.streamCheck(client, maxLagMs.value);
+    const checkLag = freshness.streamCheck(client.name, options.demand.maxLagMs);
     const stream = new EventStream(
       {
         client,
         path,
         namedBy,
         since,
-        jitterMs: jitterMs.value,
+        jitterMs: options.jitterMs,
         fields,
         copy,
         read: () => this.#read(question, response),

@@ -1,23 +1,23 @@
 import { type StateSource, type Version, version } from '@metad/kv-store';
 import { closing, joinPath, ROOT, type StateView } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
-import type { Requester } from '../http/api-request.ts';
-import type { CacheNotes, EnvelopeNotes } from '../read/cache-notes.ts';
+import { neverGone, type Requester } from '../http/api-request.ts';
+import type { ReadNotes } from '../read/answer-keys.ts';
 import { renderResult } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
 import { nextTurn } from '../scheduler.ts';
 import { MAX_STEPS_AT_ONCE, QUERY_COST, StepMeter } from '../steps.ts';
+import type { Client } from '../view/client.ts';
 import { bootAt, seedPath } from '../view/cloud-init.ts';
 import { PATCH_LIMITS } from '../view/difference.ts';
-import type { Entitlements } from '../view/entitlement-cache.ts';
-import type { Entitlement } from '../view/entitlements.ts';
+import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { type LeafPages, LeafReader } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { mayHaveOtherName } from '../wait/handover.ts';
-import type { WaitQuery } from '../wait/waiter.ts';
+import type { WaitQuery } from '../wait/watch.ts';
 import { ClientCopy } from './client-copy.ts';
 import { isEmptyPatch, patchAnswer } from './patch-answer.ts';
 import { OVERHEAD, SharedPages, SharedReads, type SourcePatch } from './shared-reads.ts';
@@ -41,8 +41,7 @@ export type PatchCounts = Record<(typeof RESULTS)[number], number>;
 type Outcome = Answer | Exclude<keyof PatchCounts, 'patch'>;
 
 export interface PatchQuery extends WaitQuery {
-  /** The read writes its notes for the request log and the envelope into this object. */
-  readonly response?: CacheNotes & EnvelopeNotes;
+  readonly response?: ReadNotes;
 }
 
 /** One request for a patch. The entitlement is from the base's version or a later one. */
@@ -64,7 +63,6 @@ interface ReaderParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly feedCatchUp: CatchUp;
-  readonly entitlements: Entitlements;
 }
 
 /** The size of `"a":"",`. */
@@ -94,20 +92,20 @@ export class PatchReader {
   }
 
   /** Interprets the cursor that a client has sent; it may be empty or invalid. */
-  copyOf(cursor: string, { client, path }: WaitQuery): ClientCopy {
-    return new ClientCopy(cursor, [this.#parts.replica.status().trusted?.cluster, client, path]);
+  copyOf(cursor: string, client: Client, path: string): ClientCopy {
+    return new ClientCopy(cursor, [this.#parts.replica.status().trusted?.cluster, client.name, path]);
   }
 
   /** Returns a promise only while the state is ahead of the published changes. */
   read(query: PatchQuery, copy: ClientCopy, requester: Requester): Answer | null | Promise<Answer | null> {
-    const { feed, entitlements } = this.#parts;
-    const { client } = query;
+    const { feed } = this.#parts;
+    const client = query.client.name;
     const { fault, version: base } = copy;
     if (fault !== null || base === null || client === null) return this.#fallBack(fault ?? 'no_base');
     const since = version(Math.max(base, copy.unchangedUntil));
     // The fast path needs no read transaction, which would cost more than all the rest.
     const shared = this.#shared?.version === feed.settledVersion ? this.#shared : null;
-    const known = shared && !this.#lastPages?.hasMissed && entitlements.known(client, shared.version);
+    const known = shared && !this.#lastPages?.hasMissed && query.client.knownEntitlement(shared.version);
     if (shared && known) {
       const job = { query, client, base, since, entitlement: known };
       const pages = new SharedPages(shared, null);
@@ -115,7 +113,7 @@ export class PatchReader {
       if (!pages.isIncomplete) return this.#finish(job, outcome);
     }
     const result = feed.read((view, version) => {
-      const job = { query, client, base, since, entitlement: entitlements.in(view, client) };
+      const job = { query, client, base, since, entitlement: query.client.entitlementIn(view) };
       return version <= feed.publishedVersion
         ? this.#finish(job, this.#build(job, this.#pagesOf(view)))
         : job;
@@ -131,7 +129,7 @@ export class PatchReader {
   #finish({ query: { path, response }, base, entitlement }: Job, outcome: Outcome): Answer | null {
     if (typeof outcome === 'string') return this.#fallBack(outcome);
     this.counts.patch += 1;
-    if (response?.hasEnvelope) response.access = guestAccessOf(entitlement, path);
+    if (response !== undefined) response.access = guestAccessOf(entitlement, path);
     if (response !== undefined && isEmptyPatch(outcome)) response.sameSince = base;
     return outcome;
   }
@@ -173,7 +171,7 @@ export class PatchReader {
     feed.noteVersion(pinned);
     for (const [i, job] of jobs.entries()) {
       // The other jobs depend on this wait, so it must not end when the first client disconnects.
-      if (i === 0) await feedCatchUp.reaches(pinned, { claimant: job.requester.claimant, onGone: neverGone });
+      if (i === 0) await feedCatchUp.reaches(pinned, neverGone(job.requester));
       else if (meter.shouldYieldAfter(2 * QUERY_COST)) await nextTurn();
       const isKnown = pinned <= feed.publishedVersion;
       job.outcome.resolve(
@@ -191,7 +189,10 @@ export class PatchReader {
     const now = shared.version;
     if (since > now || !feed.covers(since) || !feed.isLive) return 'unknown_changes';
     // Besides keeping the copy right, this keeps a client from learning which names existed before it could read them.
-    if (feed.latest.concernsClient(client, entitlement, base) || mayHaveOtherName(namedBy, since, feed))
+    if (
+      feed.latest.concernsClient(client, sharedSourceOf(client, entitlement), base) ||
+      mayHaveOtherName(namedBy, since, feed)
+    )
       return 'access_changed';
     if (access === null || bootAt(entitlement, path) !== null || seedPath(entitlement, path) !== path)
       return 'not_branch';
@@ -223,8 +224,6 @@ export class PatchReader {
     return isEachSmaller || isSmaller(answer.length, pages, entitlement, path) ? answer : 'not_smaller';
   }
 }
-
-const neverGone = () => (): void => undefined;
 
 interface PartPatch {
   readonly part: Part;

@@ -10,23 +10,20 @@ import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from '../wait/change-stamps.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
-import type { Bookmark } from './cache-notes.ts';
 import { type CachedPart, type Entry, Fragment, type NewPart, type Part } from './fragment.ts';
 
 /**
  * The cached response to one query of one client, as a list of shared fragments. The slots of this entry track changes
  * of the client's entitlement (its rules and mapping). The slots of the fragments track changes of the data.
  */
-export class CachedAnswer implements Entry, Bookmark {
+export class CachedAnswer implements Entry {
   isUsed = false;
   weight = 0;
-  entry: Bookmark['entry'] = null;
   readonly readAt: Version;
   readonly slots: Slots;
   /** One fragment for a whole response, or one fragment for each top-level field of a document. */
   readonly fragments: Fragment | readonly Fragment[];
-  /** For an envelope. Null if the response is not embedded. */
-  readonly access: GuestAccess | null;
+  readonly access: GuestAccess;
   readonly #formCode: number;
   /** One string, such as `10.0.0.5@red/self`. */
   readonly #clientAndPath: string;
@@ -104,9 +101,6 @@ const MAX_CHANGED_CHILDREN = 64;
  * A write never searches the cache. It only updates `ChangeStamps`, and each use of an entry checks the stamps. So
  * entries outlive the writes that don't affect them. `answer-cache.test.ts` compares cached with uncached responses
  * under random writes.
- *
- * The first read fills the cache, although a booting guest never repeats it. Waiting for a second read saves no
- * measurable time.
  */
 export class AnswerCache {
   readonly maxBytes: number;
@@ -149,8 +143,7 @@ export class AnswerCache {
 
   #noteInResponse({ response }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
     if (response === undefined) return;
-    response.bookmark = cached;
-    if (cached?.access) response.access = cached.access;
+    if (cached !== null) response.access = cached.access;
     response.sameSince = cached && this.#lastChange(cached, version);
   }
 
@@ -251,7 +244,7 @@ export class AnswerCache {
     const slots = source === null ? clientSlot : [clientSlot, slotOf('network', source)];
     const bytes =
       OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
-    const access = isEmbedded(resource) ? guestAccessOf(entitlement, resource.path) : null;
+    const access = guestAccessOf(entitlement, resource.path);
     const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments, access });
     this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
     this.#noteInResponse(resource, cached, version);

@@ -3,17 +3,26 @@ import type { Position } from '../render/fields.ts';
 import { formKeyOf } from '../render/render.ts';
 import type { Access } from '../view/access.ts';
 import type { BootViews } from '../view/boot-views.ts';
+import type { Client } from '../view/client.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
+import type { GuestAccess } from '../view/guest-access.ts';
 import type { MappedKey } from '../view/mapping.ts';
 import { describeRules } from '../view/rule-keys.ts';
 import { onlySourceOf } from '../view/scope.ts';
-import type { CacheNotes, EnvelopeNotes } from './cache-notes.ts';
+
+/** What a read reports about its response, for the envelope and the request log. */
+export interface ReadNotes {
+  readonly hasEnvelope: boolean;
+  /** The client's access at the version of the response. `changed` is for the 404 that ends a long poll at a handover. */
+  access: GuestAccess | 'changed' | null;
+  /** The response has not changed since this version of the state. Null if that is unknown. */
+  sameSince: number | null;
+}
 
 /** A read of the metadata API. */
 export interface MetadataQuery {
-  /** The client, `ADDRESS` or `ADDRESS@NETWORK`; null for a client that can't be identified. */
-  readonly client: string | null;
+  readonly client: Client;
   readonly path: string;
   readonly form: Form;
   /**
@@ -24,9 +33,8 @@ export interface MetadataQuery {
   /** Whether the response goes into an event of a stream. */
   readonly isEvent?: boolean;
   /** For a long poll: the time of the clock at which its timeout ends. */
-  readonly waitsUntil?: number;
-  /** The read writes its notes for the request log and the envelope into this object. */
-  readonly response?: CacheNotes & EnvelopeNotes;
+  readonly waitsUntil?: number | undefined;
+  readonly response?: ReadNotes;
 }
 
 /** A query without its client: the path and the form of the response. */

@@ -1,6 +1,7 @@
 import type { Leaf, Version } from '@metad/kv-store';
 import { joinPath, ROOT, type StateView } from '@metad/kv-store/internal';
-import { CONTENT_TYPE } from '../http/negotiate.ts';
+import { type Body, bytesIn } from '../http/answer.ts';
+import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { BodyBuilder, buildBody } from '../render/body-builder.ts';
 import { type Position, sortKeyOf } from '../render/fields.ts';
 import { Listing } from '../render/listing.ts';
@@ -221,12 +222,21 @@ interface FieldRead {
 }
 
 /** Renders a tree that has at most one child, which is called `name`. */
-function* render(tree: Tree, { name, position, reader }: FieldRead): Steps<Part> {
+function* render(tree: Tree, field: FieldRead): Steps<Part> {
+  const builder = yield* buildBody(field.position.render(tree));
+  return fieldPart(tree, builder.finish(), field);
+}
+
+export function fieldPart(tree: Tree, body: Body, { name, position, reader }: FieldRead): Part {
   const { format } = position.form;
-  const builder = yield* buildBody(position.render(tree));
   const isValue = format === 'text' && tree.leaves[0]?.[0] === joinPath(position.prefix || ROOT, `/${name}`);
-  const { length } = builder;
-  return { status: 200, contentType: '', body: builder.finish(), length, size: reader.size, isValue };
+  return { status: 200, contentType: '', body, length: bytesIn(body), size: reader.size, isValue };
+}
+
+/** Sorts the fields of an object as the format demands. */
+export function inFieldOrder<P extends Part>(fields: [name: string, part: P][], form: Form): P[] {
+  const keyOf = ([name, { isValue }]: [string, P]): string => sortKeyOf(form, name, isValue);
+  return fields.sort((a, b) => compareUtf8(keyOf(a), keyOf(b))).map(([, part]) => part);
 }
 
 /** Joins runs of a listing and the sorted replacements into the object at `position`. */

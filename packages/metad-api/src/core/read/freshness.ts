@@ -1,14 +1,14 @@
 import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from '../http/api-request.ts';
 import { DAMAGED, notReached, type Problem, STOPPING, unavailable } from '../http/problem.ts';
-import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
+import { type Consistency, type Demand, readDemand } from '../http/query-options.ts';
 import { refusesStale, STALE } from '../http/stale.ts';
 import type { Replica, ReplicaStatus } from '../replica.ts';
 import { NOT_SERVING, servingOf } from '../serving.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import type { WaitEnd } from '../wait/waiter.ts';
+import type { WaitEnd } from '../wait/watch.ts';
 import type { Staleness } from './staleness.ts';
 
 /** A read barrier in progress. */
@@ -122,23 +122,16 @@ export class Freshness {
   }
 
   /** Waits until this node's state is as fresh as the request demands. Returns a problem, or null on success. */
-  ensure(
-    request: ApiRequest,
-    query: URLSearchParams | null,
-    fallback: Consistency,
-    minVersionHeader = request.header('x-metad-version'),
-  ): FreshnessResult {
-    const consistency = readConsistency(query, fallback);
-    if (consistency.type === 'problem') return consistency.problem;
-    const minVersion = readMinVersion(query, minVersionHeader);
-    if (minVersion.type === 'problem') return minVersion.problem;
-    const maxLagMs = readMaxLagMs(query);
-    if (maxLagMs.type === 'problem') return maxLagMs.problem;
-    const fresh = consistency.value === 'linearizable' ? this.passBarrier() : this.ensureLag(maxLagMs.value);
-    const least = minVersion.value;
-    return least === null
-      ? fresh
-      : checkInTurn(fresh, () => this.ensureVersion(least, request, consistency.value));
+  ensure(request: ApiRequest, query: URLSearchParams | null, fallback: Consistency): FreshnessResult {
+    const demand = readDemand(query, fallback, request.header('x-metad-version'));
+    return demand.type === 'problem' ? demand.problem : this.meet(demand.value, request);
+  }
+
+  /** Like `ensure`, for a request whose options are already parsed. */
+  meet({ consistency, minVersion, maxLagMs }: Demand, request: ApiRequest): FreshnessResult {
+    const fresh = consistency === 'linearizable' ? this.passBarrier() : this.ensureLag(maxLagMs);
+    if (minVersion === null || minVersion <= this.#feed.version) return fresh;
+    return checkInTurn(fresh, () => this.ensureVersion(minVersion, request, consistency));
   }
 
   /**
@@ -161,17 +154,16 @@ export class Freshness {
   }
 
   /**
-   * Repeats the checks of `ensure` at the end of a long poll. A change that ends the long poll is newer than the
+   * Repeats the checks of `meet` at the end of a long poll. A change that ends the long poll is newer than the
    * request, so the response is linearizable. After a timeout a read barrier is needed: perhaps nothing arrived because
    * this node is partitioned from the leader.
    */
-  ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): FreshnessResult {
-    const consistency = readConsistency(query, 'local');
-    if (consistency.type === 'problem') return consistency.problem;
-    const maxLagMs = readMaxLagMs(query);
-    if (maxLagMs.type === 'problem') return maxLagMs.problem;
-    const needsBarrier = consistency.value === 'linearizable' && end === 'timedOut';
-    return needsBarrier ? this.#beginBarrier().outcome : this.ensureLag(maxLagMs.value);
+  meetAfterWait(
+    { consistency, maxLagMs }: Demand,
+    end: Extract<WaitEnd, 'changed' | 'timedOut'>,
+  ): FreshnessResult {
+    const needsBarrier = consistency === 'linearizable' && end === 'timedOut';
+    return needsBarrier ? this.#beginBarrier().outcome : this.ensureLag(maxLagMs);
   }
 
   /**

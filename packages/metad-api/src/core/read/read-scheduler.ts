@@ -17,6 +17,7 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { Patience, ReadParts, ReadRequest, SharedParts } from './long-read.ts';
 import { LongReads } from './long-reads.ts';
+import { QueuedAttempts } from './queued-attempts.ts';
 
 /** The result of a read: data to render, a complete response, or a problem. */
 export type TreeReadOutcome =
@@ -60,11 +61,13 @@ export class ReadScheduler {
   readonly #feed: ChangeFeed;
   readonly #clock: Clock;
   readonly #longReads: LongReads;
+  readonly #attempts: QueuedAttempts;
 
-  constructor(parts: ReadParts) {
+  constructor(parts: ReadParts, maxWaiters: number) {
     this.#clock = parts.clock;
     this.#feed = parts.feed;
     this.#longReads = new LongReads(parts);
+    this.#attempts = new QueuedAttempts(parts, maxWaiters);
   }
 
   /** Limits the queue for large responses. */
@@ -82,19 +85,21 @@ export class ReadScheduler {
     const refusal = (problem: Problem): Answer =>
       patience ? errorAnswer(problem, null) : problemAnswer(problem, form, this.#feed.version);
     const read = (): Answer | Promise<Answer> => {
-      const first = this.#attempt(ask, this.#longReads.hasBacklog ? 1 : MAX_STEPS_AT_ONCE);
+      const first = this.#attempt(ask, this.#longReads.hasBacklog ? 1 : MAX_STEPS_AT_ONCE, patience);
       if (!(first instanceof Attempt)) return first;
       patience?.onLong?.();
       return this.#longReads
         .join(first.keys, { deadline, isWait, requester, jobAt: jobOf(ask) })
         .then((outcome) => (outcome.type === 'ok' ? outcome.value : refusal(outcome.problem)));
     };
+    const readInTime = (isAdmitted: boolean): Answer | Promise<Answer> =>
+      isAdmitted && this.#clock.now() <= deadline
+        ? read()
+        : refusal(this.#longReads.refusal());
     // While large reads are queued, most attempts fail. They must not keep the node from accepting connections.
-    const isDoubtful = this.#longReads.hasBacklog && Number.isFinite(deadline);
-    if (!isDoubtful && scheduler.hasTimeFor(queue)) return read();
-    return scheduler
-      .wait(isDoubtful ? 'attempts' : queue)
-      .then(() => (this.#clock.now() > deadline ? refusal(this.#longReads.refusal()) : read()));
+    if (patience !== undefined && this.#longReads.hasBacklog && Number.isFinite(deadline))
+      return this.#attempts.wait(requester, patience, this.#clock.now()).then(readInTime);
+    return scheduler.hasTimeFor(queue) ? read() : scheduler.wait(queue).then(() => readInTime(true));
   }
 
   /**
@@ -106,8 +111,11 @@ export class ReadScheduler {
     return !this.#longReads.hasBacklog && !(this.#attempt(ask, maxSteps) instanceof Attempt);
   }
 
-  #attempt(ask: Ask, maxSteps: number): Answer | Attempt {
-    return this.#feed.read((view, version) => this.#answerAtOnce(ask(view, version), maxSteps));
+  #attempt(ask: Ask, maxSteps: number, patience?: Patience): Answer | Attempt {
+    return this.#feed.read(
+      (view, version) =>
+        patience?.readSmall?.(view, version) ?? this.#answerAtOnce(ask(view, version), maxSteps),
+    );
   }
 
   /** Returns a small response, or the attempt that was abandoned. */

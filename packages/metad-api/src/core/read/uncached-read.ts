@@ -2,16 +2,15 @@ import { isUtf8 } from 'node:buffer';
 import type { Version } from '@metad/kv-store';
 import { isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/internal';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
-import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
+import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
 import { fileDocument } from '../render/document.ts';
-import { Position, sortKeyOf } from '../render/fields.ts';
+import { Position } from '../render/fields.ts';
 import type { ReadResult } from '../render/read-result.ts';
-import { renderDocument } from '../render/render.ts';
-import { compareUtf8 } from '../sort.ts';
+import { problemAnswer, renderDocument } from '../render/render.ts';
 import { finishWithin, type Steps } from '../steps.ts';
-import type { BootFileReader, BootViews } from '../view/boot-views.ts';
+import type { Boot, BootFileReader, BootViews } from '../view/boot-views.ts';
 import { type Branch, isDivisible } from '../view/branch-plan.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
@@ -22,7 +21,7 @@ import { onlySourceOf, scopeOf } from '../view/scope.ts';
 import type { AnswerAssembler } from './answer-assembler.ts';
 import type { AnswerCache, CachedAnswer } from './answer-cache.ts';
 import { answerKey, isEmbedded, type MetadataQuery } from './answer-keys.ts';
-import { BranchRenderer, SMALL_BRANCH } from './branch-renderer.ts';
+import { BranchRenderer, inFieldOrder, SMALL_BRANCH } from './branch-renderer.ts';
 import type { CachedPart, NewPart } from './fragment.ts';
 import type { SharedParts } from './long-read.ts';
 import type { ScheduledRead, TreeReadOutcome } from './read-scheduler.ts';
@@ -35,15 +34,8 @@ const TOO_LARGE: Problem = {
   headers: CACHE_HEADERS,
 };
 
-/**
- * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8
- * creates a prototype for each object literal with a generator.
- */
-export class UncachedRead implements ScheduledRead {
-  readonly key: string;
-  readonly form: Form;
-  readonly known: Answer | undefined;
-  readonly question: MetadataQuery;
+/** What a read that has missed the cache works with, within one read transaction. */
+export interface ReadContext {
   readonly view: StateView;
   readonly version: Version;
   readonly entitlement: Entitlement;
@@ -52,51 +44,60 @@ export class UncachedRead implements ScheduledRead {
    * nobody reads.
    */
   readonly cache: AnswerCache;
+  readonly assembler: AnswerAssembler;
   readonly bootViews: BootViews | null;
   readonly readBootFile: BootFileReader | undefined;
-  readonly #assembler: AnswerAssembler;
+}
+
+/**
+ * A read that builds its response in steps, from parts that it shares through the cache. It is a class, because V8
+ * creates a prototype for each object literal with a generator.
+ */
+export class UncachedRead implements ScheduledRead {
+  readonly key: string;
+  readonly form: Form;
+  readonly version: Version;
+  readonly known: Answer | undefined;
+  readonly #question: MetadataQuery;
+  readonly #context: ReadContext;
   /** The response, if it was assembled from parts. It is then already cached. */
   #assembled: Answer | null = null;
 
-  constructor(
-    question: MetadataQuery,
-    parts: Pick<UncachedRead, 'view' | 'version' | 'entitlement' | 'cache' | 'bootViews' | 'readBootFile'> & {
-      assembler: AnswerAssembler;
-    },
-  ) {
-    this.question = question;
+  constructor(question: MetadataQuery, context: ReadContext) {
+    const { version, entitlement, cache, assembler, bootViews } = context;
+    this.#question = question;
+    this.#context = context;
     this.form = question.form;
-    this.view = parts.view;
-    this.version = parts.version;
-    this.entitlement = parts.entitlement;
-    this.cache = parts.cache;
-    this.bootViews = parts.bootViews;
-    this.readBootFile = parts.readBootFile;
-    this.#assembler = parts.assembler;
-    this.key = answerKey(this.entitlement, question, this.bootViews);
-    const fragment = this.cache.fragment(this.key, this.version);
+    this.version = version;
+    this.key = answerKey(entitlement, question, bootViews);
+    const fragment = cache.fragment(this.key, version);
     if (fragment !== undefined) this.#cacheAnswer(fragment);
-    this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
+    this.known = fragment && assembler.whole(fragment, this.form, version);
   }
 
   *read(shared: SharedParts): Steps<TreeReadOutcome> {
-    const { access, mapping } = this.entitlement;
-    const { path } = this.question;
-    if (access === null) return yield* readWhole(this, shared);
+    const context = this.#context;
+    const { access, mapping } = context.entitlement;
+    const { path } = this.#question;
+    if (access === null) return yield* readWhole(this.#question, context, shared);
     const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
     if (mapped?.type === 'group') {
-      this.#assembled = yield* this.#joinFields(mapped.keys, new BranchRenderer(this, access, shared));
+      this.#assembled = yield* this.#joinFields(mapped.keys, new BranchRenderer(context, access, shared));
     } else {
-      const branch = branchAt(this.entitlement, path);
-      if (branch === null || !isDivisible(branch, access)) return yield* readWhole(this, shared);
-      const small = this.cache.lastSizeOf(this.key) > SMALL_BRANCH.maxLeaves ? null : this.#readSmall();
+      const branch = branchAt(context.entitlement, path);
+      if (branch === null || !isDivisible(branch, access))
+        return yield* readWhole(this.#question, context, shared);
+      const small = context.cache.lastSizeOf(this.key) > SMALL_BRANCH.maxLeaves ? null : this.#readSmall();
       if (small !== null) return outcomeOf(small);
-      const part = yield* new BranchRenderer(this, access, shared).assemble(branch, new Position(this.form));
+      const part = yield* new BranchRenderer(context, access, shared).assemble(
+        branch,
+        new Position(this.form),
+      );
       if (part !== null && part !== 'whole') this.#assembled = this.#store(part);
     }
     // If the parts are too large together, only a read of the whole response tells whether it is too large.
     return this.#assembled === null
-      ? yield* readWhole(this, shared)
+      ? yield* readWhole(this.#question, context, shared)
       : { type: 'made', answer: this.#assembled };
   }
 
@@ -107,8 +108,9 @@ export class UncachedRead implements ScheduledRead {
   }
 
   #readSmall(): ReadResult | null {
-    const reader = new LeafReader(this.view, SMALL_BRANCH);
-    const found = finishWithin(readMetadata(reader, this.entitlement, this.question.path, null), 1);
+    const { view, entitlement } = this.#context;
+    const reader = new LeafReader(view, SMALL_BRANCH);
+    const found = finishWithin(readMetadata(reader, entitlement, this.#question.path, null), 1);
     return reader.isOverLimit ? null : found;
   }
 
@@ -118,28 +120,28 @@ export class UncachedRead implements ScheduledRead {
    */
   *#joinFields(keys: readonly MappedKey[], renderer: BranchRenderer): Steps<Answer | null> {
     const position = new Position(this.form);
-    const fields: [sortKey: string, part: CachedPart][] = [];
+    const fields: [name: string, part: CachedPart][] = [];
     for (const [name, own] of keysByName(keys)) {
       const part = yield* renderer.field(name, own, position);
       if (part === null) return null;
-      fields.push([sortKeyOf(this.form, name, part.isValue), part]);
+      fields.push([name, part]);
     }
-    const parts = fields.sort(([a], [b]) => compareUtf8(a, b)).map(([, part]) => part);
+    const parts = inFieldOrder(fields, this.form);
     this.#cacheAnswer(parts.map(({ fragment }) => fragment));
-    return this.#assembler.joined(parts, this.form, this.version);
+    return this.#context.assembler.joined(parts, this.form, this.version);
   }
 
   #store(part: NewPart): Answer {
-    const { key, version, entitlement, question } = this;
-    const { interests } = scopeOf(entitlement, question.path);
-    this.#cacheAnswer(this.cache.setFragment(key, part, version, interests).fragment);
-    return this.#assembler.whole(part, this.form, version);
+    const { version, entitlement, cache, assembler } = this.#context;
+    const { interests } = scopeOf(entitlement, this.#question.path);
+    this.#cacheAnswer(cache.setFragment(this.key, part, version, interests).fragment);
+    return assembler.whole(part, this.form, version);
   }
 
   #cacheAnswer(fragments: CachedAnswer['fragments']): void {
-    const { question, entitlement, version } = this;
-    const { client } = question;
-    if (client !== null) this.cache.setAnswer(question, fragments, { client, entitlement, version });
+    const { entitlement, version, cache } = this.#context;
+    const client = this.#question.client.name;
+    if (client !== null) cache.setAnswer(this.#question, fragments, { client, entitlement, version });
   }
 }
 
@@ -157,29 +159,34 @@ function outcomeOf(found: ReadResult): TreeReadOutcome {
   return found.type === 'missing' ? refuse(MISSING) : found;
 }
 
-function* readWhole(read: UncachedRead, { limits }: SharedParts): Steps<TreeReadOutcome> {
-  const { question, view, version, entitlement, bootViews } = read;
+function* readWhole(
+  question: MetadataQuery,
+  context: ReadContext,
+  { limits }: SharedParts,
+): Steps<TreeReadOutcome> {
+  const { view, entitlement, bootViews } = context;
   const { path } = question;
   const boot = bootAt(entitlement, path);
-  if (boot !== null) {
-    const bytes = read.readBootFile?.(view, boot, path) ?? null;
-    if (bytes === null) return refuse(MISSING);
-    const headers = tagHeaders(version, question.form.format);
-    return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
-  }
+  if (boot !== null) return { type: 'made', answer: answerFromBootFile(question, context, boot) };
   const reader = new LeafReader(view, limits);
   const found = yield* readMetadata(reader, entitlement, path, bootViews);
   return reader.isOverLimit ? refuse(TOO_LARGE) : outcomeOf(found);
 }
 
-/** A boot file is sent as it is, whatever format the client accepts. */
-export function bootFileAnswer(
-  bytes: Buffer,
+/**
+ * A boot file is sent as it is, whatever format the client accepts. `ipv4` replaces the host's address. It changes
+ * without a new version, so the response then has no ETag.
+ */
+export function answerFromBootFile(
   question: MetadataQuery,
-  { version, headers }: { readonly version: Version; readonly headers: Readonly<Record<string, string>> },
+  { view, version, readBootFile }: ReadContext,
+  boot: Boot,
+  ipv4?: string,
 ): Answer {
-  const { form } = question;
-  const parts = { form, version, headers };
+  const { form, path } = question;
+  const bytes = readBootFile?.(view, boot, path, ipv4) ?? null;
+  if (bytes === null) return problemAnswer(MISSING, form, version);
+  const parts = { form, version, headers: ipv4 === undefined ? tagHeaders(version, form.format) : NO_STORE };
   if (isEmbedded(question)) return answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) });
   const isText = isUtf8(bytes);
   const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';

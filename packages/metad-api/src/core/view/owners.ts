@@ -1,7 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { Binding, SessionMode } from '@metad/kv-store/internal/vm';
-import { type Feed, RecordCache } from './record-cache.ts';
 
 /** The host that owns an address, with only the fields that session tokens and open requests depend on. */
 export interface Owner extends Pick<Binding, 'bindsTokens'> {
@@ -13,21 +12,19 @@ export interface Owner extends Pick<Binding, 'bindsTokens'> {
 /** The owner of an address that has a mapping or rules, but no host. */
 const WITHOUT_HOST: Owner = { leaseId: '', bindsTokens: false, session: undefined };
 
-/** A cache of the owner of each client's address. Null: the address is free. */
-export type Owners = RecordCache<Owner | null>;
-
-export function createOwners(feed: Feed, maxEntries: number): Owners {
-  return new RecordCache({ feed, maxEntries, changedBy: ['owner', 'mapping', 'rules'], load: readOwner });
+export function hasSessionModes(view: StateView): boolean {
+  return view.registry().names('session', { limit: 1 }).length > 0;
 }
 
-export function readOwner(view: StateView, client: string): Owner | null {
+/** Returns null if the address is free. `mayHaveMode` may be false if `hasSessionModes` is. */
+export function readOwner(view: StateView, client: string, mayHaveMode = true): Owner | null {
   const registry = view.registry();
   const binding = registry.binding(client);
   if (binding === undefined) return registry.row('unnamed', client) === undefined ? null : WITHOUT_HOST;
   return {
     leaseId: binding.tenure,
     bindsTokens: binding.bindsTokens,
-    session: registry.session(binding.host),
+    session: mayHaveMode ? registry.session(binding.host) : undefined,
   };
 }
 

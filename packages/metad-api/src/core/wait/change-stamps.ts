@@ -1,6 +1,5 @@
 import type { Change, Version } from '@metad/kv-store';
 import { NETWORK_NAME } from '../http/client-name.ts';
-import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 /** The slots for paths. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */
 const SLOTS = 2 ** 20;
@@ -63,9 +62,8 @@ export class ChangeStamps {
   }
 
   /** Like `concernsAddress`, and includes what the client shares with others: see `sharedSourceOf`. */
-  concernsClient(client: string, entitlement: Entitlement, since: Version): boolean {
+  concernsClient(client: string, source: string | null, since: Version): boolean {
     if (this.concernsAddress(client, since)) return true;
-    const source = sharedSourceOf(client, entitlement);
     return source !== null && this.lastChange(slotOf('network', source)) > since;
   }
 

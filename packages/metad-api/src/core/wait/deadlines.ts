@@ -47,9 +47,10 @@ export class Deadlines<T extends Timed> {
     this.#onExpired = onExpired;
   }
 
-  /** Gives `item` a deadline, `afterMs` from now. It must not have one already. */
-  add(item: T, afterMs: number): void {
-    const now = this.#clock.now();
+  /** Gives `item` a deadline, `afterMs` from now, unless it has an earlier one. */
+  add(item: T, afterMs: number, now = this.#clock.now()): void {
+    if (item.deadlineSlot !== null && item.deadlineSlot * SLOT_MS <= now + afterMs) return;
+    this.delete(item);
     if (this.#stopTimer === null) {
       this.#nextSlot = Math.floor(now / SLOT_MS);
       this.#stopTimer = this.#clock.every(SLOT_MS, () => this.#expire());

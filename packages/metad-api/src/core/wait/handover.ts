@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import { bindingVersionOf } from '../view/owners.ts';
 import type { ChangeFeed } from './change-feed.ts';
-import type { WaitQuery } from './waiter.ts';
+import type { WaitQuery } from './watch.ts';
 
 /**
  * Whether there may have been a handover after `since`: the sender's address got another owner, or the same request now
@@ -19,7 +19,7 @@ import type { WaitQuery } from './waiter.ts';
  * each kind, which the model tests compare with plain reads.
  */
 export function mayFollowHandover(
-  { client, namedBy }: WaitQuery,
+  { client: { name: client }, namedBy }: WaitQuery,
   since: Version,
   { view, feed }: { readonly view: StateView; readonly feed: ChangeFeed },
 ): boolean {

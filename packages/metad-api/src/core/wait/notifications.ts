@@ -1,23 +1,26 @@
 import { scheduler } from '../scheduler.ts';
-import type { WaitEnd, Waiter } from './waiter.ts';
+import type { Watch } from './watch.ts';
 
-type Ended = readonly [waiter: Pick<Waiter, 'gatewayKey' | 'notify'>, end: WaitEnd];
-
-/** On a quiet node, this many waiters of a change need not wait for the end of the turn. */
+/** On a quiet node, this many watches of a change need not wait for the end of the turn. */
 const MAX_AT_ONCE = 4;
 
 /**
- * Notifies the listeners of finished waits, each in a task of the scheduler. On a busy node, a waiter is therefore
+ * Notifies the listeners of finished waits, each in a task of the scheduler. On a busy node, a listener is therefore
  * notified late, and skips the versions in between. The waits of one gateway are notified together, so that their
  * responses share network packets, as do their next requests.
  */
 export class Notifications {
+  readonly #notify: (watch: Watch) => void;
   /** The notifications of the current round, in reverse order: the next one is at the end. */
-  #round: Ended[] = [];
-  readonly #nextRound: Ended[] = [];
+  #round: Watch[] = [];
+  readonly #nextRound: Watch[] = [];
 
-  add(waiter: Ended[0], end: WaitEnd): void {
-    this.#nextRound.push([waiter, end]);
+  constructor(notify: (watch: Watch) => void) {
+    this.#notify = notify;
+  }
+
+  add(watch: Watch): void {
+    this.#nextRound.push(watch);
     const isAtOnce = this.#nextRound.length <= MAX_AT_ONCE && !scheduler.hasTasks('wakes');
     if (isAtOnce && scheduler.hasTimeFor('wakes')) queueMicrotask(this.#notifyNext);
     else scheduler.add('wakes', this.#notifyNext);
@@ -25,10 +28,10 @@ export class Notifications {
 
   readonly #notifyNext = (): void => {
     if (this.#round.length === 0) {
-      const byGateway = Map.groupBy(this.#nextRound.splice(0), ([{ gatewayKey }]) => gatewayKey);
+      const byGateway = Map.groupBy(this.#nextRound.splice(0), ({ gatewayKey }) => gatewayKey);
       this.#round = [...byGateway.values()].flat().reverse();
     }
     const next = this.#round.pop();
-    next?.[0].notify(next[1]);
+    if (next !== undefined) this.#notify(next);
   };
 }

@@ -2,7 +2,8 @@ import { type Change, type Version, version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import { scheduler } from '../scheduler.ts';
 import { QUERY_COST } from '../steps.ts';
-import type { Entitlements } from '../view/entitlement-cache.ts';
+import type { BootViews } from '../view/boot-views.ts';
+import type { Clients } from '../view/clients.ts';
 import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { dependsOn } from '../view/scope.ts';
@@ -10,10 +11,10 @@ import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
 import { type ComparisonResult, EntitlementComparison, publishedChanges } from './entitlement-comparison.ts';
-import { mayFollowHandover } from './handover.ts';
+import { mayFollowHandover, mayHaveOtherName } from './handover.ts';
 import { Notifications } from './notifications.ts';
-import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
-import { WaiterIndex } from './waiter-index.ts';
+import type { WaitEnd, WaitListener, WaitOptions, WaitQuery, Watch } from './watch.ts';
+import { WatchIndex } from './watch-index.ts';
 
 /** The result of checking a client's view when its wait begins. */
 interface InitialCheck {
@@ -45,6 +46,10 @@ const LEAVES_PER_COMPARISON = 4 * QUERY_COST;
 /** Under steady writes the state may stay ahead of the feed. Undecided waits end after this time without a comparison. */
 const MAX_UNDECIDED_MS = 1000;
 
+/** Each watch is visited at least this often, and is released if it is idle then. A client that was woken soon waits again. */
+const VISIT_EVERY_MS = 30_000;
+const MAX_IDLE = 20_000;
+
 /**
  * Holds long polls and streams until their response may have changed. A "wait" is one long poll, or the time between
  * two events of a stream. A client's "entitlement" is its rules, its mapping and its boot files.
@@ -52,8 +57,8 @@ const MAX_UNDECIDED_MS = 1000;
  * No change is missed: in one synchronous turn, `hold` compares a request with all published changes and registers it
  * for the later ones. Never put an `await` between the two.
  *
- * A change of data finds its waiters by path, and ends a wait only if the client sees the changed leaf. A change of
- * rules, of a mapping or in a layer (one of several merged targets of a mapping key) makes its waiters `undecided`,
+ * A change of data finds its watches by path, and ends a wait only if the client sees the changed leaf. A change of
+ * rules, of a mapping or in a layer (one of several merged targets of a mapping key) makes its watches `undecided`,
  * until an `EntitlementComparison` tells whether they see a difference.
  *
  * When it is unknown what changed, the wait ends. An unnecessary response is harmless; a missing one is not.
@@ -61,39 +66,35 @@ const MAX_UNDECIDED_MS = 1000;
  */
 export class Waiters {
   readonly #feed: ChangeFeed;
-  readonly #entitlements: Entitlements;
+  readonly #bootViews: BootViews | null;
   readonly #clock: Clock;
   readonly #random: () => number;
-  /** The waiters in state `waiting`. */
-  readonly #index: WaiterIndex<Waiter>;
-  /** The waiters in state `undecided`, with the last version before their entitlement or a layer changed. */
-  readonly #undecided = new Map<Waiter, Version>();
+  readonly #index: WatchIndex;
+  /** The watches in state `undecided`, with the last version before their entitlement or a layer changed. */
+  readonly #undecided = new Map<Watch, Version>();
   #isDeciding = false;
   /** The time of the last comparison, or the time at which a comparison became due. */
   #decidedAt = 0;
-  /** The waiters in state `delayed`. */
-  readonly #delayed = new Set<Waiter>();
-  readonly #deadlines: Deadlines<Waiter>;
-  readonly #notifications = new Notifications();
-  /** The waiters in state `waiting` were checked against all changes up to this version. */
+  readonly #deadlines: Deadlines<Watch>;
+  readonly #notifications = new Notifications((watch) => this.#notify(watch));
+  /** The watches in state `waiting` were checked against all changes up to this version. */
   #checkedVersion = 0;
+  #idleCount = 0;
   #isStopped = false;
 
   constructor(options: {
     readonly feed: ChangeFeed;
-    readonly entitlements: Entitlements;
+    readonly clients: Clients;
     readonly clock: Clock;
     /** Returns a number from 0 (included) to 1 (excluded). */
     readonly random: () => number;
   }) {
     this.#feed = options.feed;
-    this.#entitlements = options.entitlements;
+    this.#bootViews = options.clients.bootViews;
     this.#clock = options.clock;
-    this.#index = new WaiterIndex(options.clock);
+    this.#index = new WatchIndex(options.clients);
     this.#random = options.random;
-    this.#deadlines = new Deadlines(options.clock, (waiter) => {
-      this.end(waiter, waiter.state === 'delayed' ? 'changed' : 'timedOut');
-    });
+    this.#deadlines = new Deadlines(options.clock, (watch) => this.#visit(watch));
     options.feed.listen((changes) => this.#onChanges(changes));
   }
 
@@ -102,31 +103,35 @@ export class Waiters {
   }
 
   /** Holds a request. If the response is due immediately, this returns null, and the listener is notified soon. */
-  hold<Q extends WaitQuery>(query: Q, options: WaitOptions, listener: WaitListener<Q>): Waiter | null {
-    const check = this.#isStopped ? null : this.#check(query, options.since);
-    if (check === null || check.result === 'changed') {
-      const notify = (end: WaitEnd): void => listener.onWaitEnd(query, end, 0);
-      if (check === null) notify('stopped');
-      else this.#notifications.add({ gatewayKey: query.gatewayKey, notify }, 'changed');
+  hold(query: WaitQuery, { since, timeoutMs, jitterMs }: WaitOptions, listener: WaitListener): Watch | null {
+    if (this.#isStopped) {
+      listener.onWaitEnd('stopped', 0);
       return null;
     }
-    const { entitlement, since, version: entitlementFirstReadAt } = check;
-    const { timeoutMs, jitterMs } = options;
-    const expiresAt = this.#clock.now() + timeoutMs;
-    const waiter = new Waiter(query, listener, {
-      entitlement,
-      since,
-      entitlementFirstReadAt,
-      expiresAt,
-      jitterMs,
-    });
-    this.#index.add(waiter);
-    if (timeoutMs < Number.POSITIVE_INFINITY) this.#deadlines.add(waiter, timeoutMs);
+    const idle = this.#index.findIdle(query);
+    const check = this.#check(query, since, idle);
+    if (idle !== null) this.#idleCount -= 1;
+    const watch = idle ?? this.#index.create(query, check.entitlement);
+    watch.isNew = watch.group === null;
+    watch.listener = listener;
+    watch.namedBy = query.namedBy;
+    watch.hasEnvelope = query.hasEnvelope;
+    watch.gatewayKey = query.gatewayKey;
+    watch.jitterMs = jitterMs;
+    watch.since = check.since;
+    watch.entitlementFirstReadAt = check.version;
+    watch.unchangedUntil = 0;
+    this.#setDue(watch, timeoutMs);
+    if (check.result === 'changed') {
+      this.#finish(watch, 'changed');
+      return null;
+    }
+    this.#index.start(watch, check.entitlement);
     if (check.result === 'undecided') {
-      this.#markUndecided(waiter, since);
+      this.#markUndecided(watch, check.since);
       this.#startDeciding();
     }
-    return waiter;
+    return watch;
   }
 
   /**
@@ -134,7 +139,7 @@ export class Waiters {
    * is certainly unchanged.
    */
   mayHaveChanged(query: WaitQuery, since: Version): boolean {
-    const { version, result } = this.#check(query, since);
+    const { version, result } = this.#check(query, since, null);
     // A change that is not published yet may affect the client.
     return result !== 'same' || (version > this.#feed.publishedVersion && version > since);
   }
@@ -142,26 +147,42 @@ export class Waiters {
   /** Ends all waits. Later waits end at once. */
   stop(): void {
     this.#isStopped = true;
-    const all = [...this.#index.all(), ...this.#undecided.keys(), ...this.#delayed];
-    for (const waiter of all) this.end(waiter, 'stopped');
+    for (const watch of this.#index.all()) {
+      if (watch.state === 'idle') this.#release(watch);
+      else this.end(watch, 'stopped');
+    }
   }
 
-  #check(query: WaitQuery, since: Version | null): InitialCheck {
+  #check(query: WaitQuery, since: Version | null, idle: Watch | null): InitialCheck {
     return (
-      this.#checkAtNewest(query, since) ??
+      this.#checkByStamps(query, since, idle) ??
       this.#feed.read((view, version) => this.#checkInView(query, since ?? version, { view, version }))
     );
   }
 
   /**
-   * The fast path, without a read transaction: most waiting clients have seen the newest version. Null if it does not
-   * apply.
+   * The check without a read transaction: most waiting clients have seen the newest version, or at least the last change
+   * that concerns their watch. Null if it does not apply.
    */
-  #checkAtNewest({ client }: WaitQuery, since: Version | null): InitialCheck | null {
-    const { version, publishedVersion } = this.#feed;
-    if (version !== publishedVersion || (since !== null && since !== version)) return null;
-    const entitlement = this.#entitlements.known(client, version);
-    return entitlement && { entitlement, version, since: version, result: 'same' };
+  #checkByStamps(
+    { client, namedBy }: WaitQuery,
+    seen: Version | null,
+    idle: Watch | null,
+  ): InitialCheck | null {
+    const feed = this.#feed;
+    const { version, latest } = feed;
+    const since = seen ?? version;
+    const entitlement = version === feed.publishedVersion ? client.knownEntitlement(version) : null;
+    if (entitlement === null) return null;
+    const interests = idle?.entitlement === entitlement ? idle.group?.scope.interests : undefined;
+    const isSame =
+      since === version ||
+      (interests !== undefined &&
+        feed.covers(since) &&
+        !latest.concernsPaths(interests, since) &&
+        !client.mayHaveChanged(since) &&
+        !mayHaveOtherName(namedBy, since, feed));
+    return isSame ? { entitlement, version, since, result: 'same' } : null;
   }
 
   #checkInView(
@@ -170,7 +191,7 @@ export class Waiters {
     at: { readonly view: StateView; readonly version: Version },
   ): InitialCheck {
     const { version } = at;
-    const entitlement = this.#entitlements.in(at.view, client);
+    const entitlement = client.entitlementIn(at.view);
     const result = this.#feed.covers(since)
       ? this.#compareSince({ ...at, since, client, path, namedBy, hasEnvelope, entitlement })
       : 'changed';
@@ -186,11 +207,11 @@ export class Waiters {
     const comparison = new EntitlementComparison(
       view,
       publishedChanges(this.#feed, version),
-      this.#entitlements.bootViews,
+      this.#bootViews,
     );
     const result = comparison.compare({ path, since, before, after: entitlement });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
-    // `#onChanges` would not find the waiter. An undecided waiter is checked again after the change is published.
+    // `#onChanges` would not find the watch. An undecided watch is checked again after the change is published.
     const mayBeRenamed =
       query.namedBy !== undefined && version > Math.max(since, this.#feed.publishedVersion);
     return result === 'same' && mayBeRenamed ? 'undecided' : result;
@@ -202,16 +223,16 @@ export class Waiters {
     since: Version,
     until = Number.POSITIVE_INFINITY,
   ): boolean {
-    const { client, entitlement } = query;
-    if (client === null || !this.#feed.latest.concernsClient(client, entitlement, since)) return false;
+    const client = query.client.name;
+    if (client === null) return false;
+    const source = sharedSourceOf(client, query.entitlement);
+    if (!this.#feed.latest.concernsClient(client, source, since)) return false;
     return this.#feed.someChangeAfter(
       since,
       (change) =>
         change.type !== 'data' &&
         change.version <= until &&
-        change.hosts.includes(
-          change.type === 'network' ? (sharedSourceOf(client, entitlement) ?? '') : client,
-        ) &&
+        change.hosts.includes(change.type === 'network' ? (source ?? '') : client) &&
         mayAlterAnswer(change.type, query),
     );
   }
@@ -220,8 +241,8 @@ export class Waiters {
   #entitlementBefore(query: QueryInView): Entitlement | null {
     const { since, client, version } = query;
     // The view may show data whose changes are not published yet. The old entitlement would be compared with the wrong data.
-    if (client === null || version > this.#feed.publishedVersion) return null;
-    const period = this.#entitlements.earlier(client, since);
+    if (version > this.#feed.publishedVersion) return null;
+    const period = client.earlierEntitlement(since);
     if (period === undefined) return null;
     const { entitlement, until } = period;
     if (since <= until) return entitlement;
@@ -249,7 +270,7 @@ export class Waiters {
         case 'lease':
           break;
         case 'reset':
-          for (const waiter of [...this.#index.all(), ...this.#undecided.keys()]) this.#endAsChanged(waiter);
+          for (const watch of this.#index.all()) this.#endAsChanged(watch);
           break;
       }
     }
@@ -258,32 +279,31 @@ export class Waiters {
   }
 
   #onDataChange(path: string, changed: Version): void {
-    this.#index.eachShown(path, (waiter, mayBeShadowed) => {
-      if (changed <= waiter.since) return;
-      if (mayBeShadowed) this.#markUndecided(waiter, version(changed - 1));
-      else this.#endAsChanged(waiter);
+    this.#index.eachShown(path, (watch, mayBeShadowed) => {
+      if (changed <= watch.since) return;
+      if (mayBeShadowed) this.#markUndecided(watch, version(changed - 1));
+      else this.#endAsChanged(watch);
     });
   }
 
-  #onClientChange(waiters: readonly Waiter[], change: Exclude<NamedChange, { type: 'data' }>): void {
-    for (const waiter of waiters) {
-      if (change.version <= waiter.since) continue;
-      const matters = mayAlterAnswer(change.type, waiter);
-      if (change.version > waiter.entitlementFirstReadAt) {
-        if (matters) this.#markUndecided(waiter, version(change.version - 1));
+  #onClientChange(watches: Iterable<Watch>, change: Exclude<NamedChange, { type: 'data' }>): void {
+    for (const watch of watches) {
+      if (watch.state !== 'waiting' || change.version <= watch.since) continue;
+      const matters = mayAlterAnswer(change.type, watch);
+      if (change.version > watch.entitlementFirstReadAt) {
+        if (matters) this.#markUndecided(watch, version(change.version - 1));
         continue;
       }
       // The change was applied before the request began. There is no older entitlement to compare with, and the change may
       // be the handover (a new owner of the address) that ended the client's previous request.
-      if (matters || change.type === 'owner') this.#endAsChanged(waiter);
+      if (matters || change.type === 'owner') this.#endAsChanged(watch);
     }
   }
 
-  #markUndecided(waiter: Waiter, since: Version): void {
-    this.#index.delete(waiter);
-    waiter.noteUnchanged(since);
-    waiter.state = 'undecided';
-    this.#undecided.set(waiter, since);
+  #markUndecided(watch: Watch, since: Version): void {
+    this.#index.pause(watch, 'undecided');
+    watch.noteUnchanged(since);
+    this.#undecided.set(watch, since);
   }
 
   #startDeciding(): void {
@@ -295,7 +315,7 @@ export class Waiters {
   /**
    * Compares what undecided clients saw under their old entitlements with what they see now. It takes about one step at
    * a time, because one write may change the rules of all clients. No change is missed in the meantime: the
-   * comparison looks up all changes since the one that made the waiter undecided, including other changes of that
+   * comparison looks up all changes since the one that made the watch undecided, including other changes of that
    * version.
    */
   #decide(): void {
@@ -308,23 +328,23 @@ export class Waiters {
       const comparison = new EntitlementComparison(
         view,
         publishedChanges(this.#feed, version),
-        this.#entitlements.bootViews,
+        this.#bootViews,
       );
       this.#decidedAt = this.#clock.now();
-      for (const [waiter, since] of this.#undecided) {
-        const entitlement = this.#entitlements.in(view, waiter.client);
-        const { path, entitlement: before } = waiter;
+      for (const [watch, since] of this.#undecided) {
+        const entitlement = watch.client.entitlementIn(view);
+        const { path, entitlement: before } = watch;
         const views = { path, since, before, after: entitlement };
-        // The waiter's old entitlement may have been read after `since`, and so include a change that the client has not
+        // The watch's old entitlement may have been read after `since`, and so include a change that the client has not
         // seen. Comparing with that entitlement would miss the change.
         const isEntitlementTooNew =
-          since < waiter.entitlementFirstReadAt &&
-          (this.#mayHaveNewEntitlement(waiter, since) ||
-            mayFollowHandover(waiter, since, { view, feed: this.#feed }));
+          since < watch.entitlementFirstReadAt &&
+          (this.#mayHaveNewEntitlement(watch, since) ||
+            mayFollowHandover(watch, since, { view, feed: this.#feed }));
         const isUnknown = !this.#feed.covers(since) || isEntitlementTooNew;
-        if (isUnknown || hasOtherAccess(waiter, views) || comparison.compare(views) !== 'same')
-          this.#endAsChanged(waiter);
-        else this.#keepWaiting(waiter, entitlement);
+        if (isUnknown || hasOtherAccess(watch, views) || comparison.compare(views) !== 'same')
+          this.#endAsChanged(watch);
+        else this.#keepWaiting(watch, entitlement);
         comparison.count(LEAVES_PER_COMPARISON);
         if (comparison.isStepFull) break;
       }
@@ -335,47 +355,73 @@ export class Waiters {
 
   #giveUpIfLate(): void {
     if (this.#clock.now() - this.#decidedAt <= MAX_UNDECIDED_MS) return;
-    for (const waiter of this.#undecided.keys()) this.#endAsChanged(waiter);
+    for (const watch of this.#undecided.keys()) this.#endAsChanged(watch);
   }
 
-  #keepWaiting(waiter: Waiter, entitlement: Entitlement): void {
-    this.#undecided.delete(waiter);
-    waiter.state = 'waiting';
-    waiter.entitlement = entitlement;
-    this.#index.add(waiter);
+  #keepWaiting(watch: Watch, entitlement: Entitlement): void {
+    this.#undecided.delete(watch);
+    this.#index.start(watch, entitlement);
   }
 
   /** Ends the wait with `changed`, now or after a random fraction of its jitter. */
-  #endAsChanged(waiter: Waiter): void {
-    if (waiter.state === 'delayed' || waiter.state === 'ended') return;
-    if (waiter.jitterMs === 0) {
-      this.end(waiter, 'changed');
+  #endAsChanged(watch: Watch): void {
+    if (watch.state !== 'waiting' && watch.state !== 'undecided') return;
+    if (watch.jitterMs === 0) {
+      this.#finish(watch, 'changed');
       return;
     }
-    this.#remove(waiter);
-    waiter.state = 'delayed';
-    this.#delayed.add(waiter);
-    this.#deadlines.delete(waiter);
-    const delayMs = this.#random() * waiter.jitterMs;
-    this.#deadlines.add(waiter, Math.min(delayMs, waiter.expiresAt - this.#clock.now()));
+    this.#stopWaiting(watch, 'delayed');
+    this.#setDue(watch, Math.min(this.#random() * watch.jitterMs, watch.dueAt - this.#clock.now()));
   }
 
-  /** Ends one wait, unless it has ended already. Its listener is notified later. */
-  end(waiter: Waiter, end: WaitEnd): void {
-    if (waiter.state === 'ended') return;
-    this.#remove(waiter);
-    waiter.state = 'ended';
-    this.#deadlines.delete(waiter);
-    this.#notifications.add(waiter, end);
+  /** Ends the wait of a watch, unless it has ended already. Its listener is notified later. */
+  end(watch: Watch, end: WaitEnd): void {
+    if (watch.state !== 'ended' && watch.state !== 'idle') this.#finish(watch, end);
   }
 
-  /** Removes the waiter from the collection of its state. */
-  #remove(waiter: Waiter): void {
-    if (waiter.state === 'waiting') {
-      waiter.noteUnchanged(this.#checkedVersion);
-      this.#index.delete(waiter);
-    } else if (waiter.state === 'undecided') this.#undecided.delete(waiter);
-    else this.#delayed.delete(waiter);
+  #finish(watch: Watch, end: WaitEnd): void {
+    this.#stopWaiting(watch, 'ended');
+    watch.end = end;
+    this.#notifications.add(watch);
+  }
+
+  #stopWaiting(watch: Watch, state: 'delayed' | 'ended'): void {
+    if (watch.state === 'waiting') watch.noteUnchanged(this.#checkedVersion);
+    else if (watch.state === 'undecided') this.#undecided.delete(watch);
+    this.#index.pause(watch, state);
+  }
+
+  #notify(watch: Watch): void {
+    const { listener, end, unchangedUntil } = watch;
+    watch.listener = null;
+    watch.state = 'idle';
+    this.#idleCount += 1;
+    const isKept = end !== 'gone' && !this.#isStopped && this.#idleCount <= MAX_IDLE;
+    if (!isKept || !this.#index.isWorthKeeping(watch)) this.#release(watch);
+    listener?.onWaitEnd(end, unchangedUntil);
+  }
+
+  #release(idle: Watch): void {
+    this.#idleCount -= 1;
+    this.#deadlines.delete(idle);
+    this.#index.delete(idle);
+  }
+
+  /** A repeated long poll usually finds that its watch will be visited before its timeout anyway. */
+  #setDue(watch: Watch, afterMs: number): void {
+    const now = this.#clock.now();
+    watch.dueAt = now + afterMs;
+    this.#deadlines.add(watch, Math.min(afterMs, VISIT_EVERY_MS), now);
+  }
+
+  #visit(watch: Watch): void {
+    if (watch.state === 'idle') {
+      this.#release(watch);
+      return;
+    }
+    const leftMs = watch.dueAt - this.#clock.now();
+    this.#deadlines.add(watch, leftMs > 0 ? Math.min(leftMs, VISIT_EVERY_MS) : VISIT_EVERY_MS);
+    if (leftMs <= 0) this.end(watch, watch.state === 'delayed' ? 'changed' : 'timedOut');
   }
 }
 

@@ -139,7 +139,7 @@ function explainRoute(app: PortApp, parts: SessionRouteParts): void {
       c,
       scheduler,
       `explain ${client} ${limit} ${JSON.stringify(refusals)} ${path}`,
-      (view) => report(view, parts.entitlements.in(view, client), { client, path, limit, refusals }),
+      (view) => report(view, parts.clients.of(client).entitlementIn(view), { client, path, limit, refusals }),
     );
   });
 }
@@ -149,7 +149,7 @@ function previewRoute(
   app: PortApp,
   path: string,
   operationId: string,
-  { reader, freshness }: SessionRouteParts,
+  { reader, freshness, clients }: SessionRouteParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -168,7 +168,7 @@ function previewRoute(
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     if (path === FAVICON) return respond(c, NOT_FOUND);
-    return respond(c, await reader.read({ client: clientOf(query), path, form }, http));
+    return respond(c, await reader.read({ client: clients.of(clientOf(query)), path, form }, http));
   });
 }
 

@@ -6,7 +6,9 @@ import { addressOf, inNetwork, NETWORK_NAME } from '../../core/http/client-name.
 import { canonicalAddress } from '../../core/http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import type { RestoreHold } from '../../core/metadata/restore-hold.ts';
-import { type Feed, RecordCache } from '../../core/view/record-cache.ts';
+import type { MetadSettings } from '../../core/settings.ts';
+import { RECORDS_PER_ENTITLEMENT } from '../../core/view/clients.ts';
+import type { Feed } from '../../core/view/feed.ts';
 import { Assignments, revisionIn } from './assignments.ts';
 import { accessOf, type GatewayAccess } from './gateway-access.ts';
 import { type GatewayKey, gatewayKeyAt, gatewayKeysIn, hasExpired, revokedKeyAt } from './gateway-keys.ts';
@@ -27,6 +29,7 @@ import {
   UUID_HEADER,
   VM_HEADER,
 } from './gateway-protocol.ts';
+import { RecordCache } from './record-cache.ts';
 import { createMark } from './tenant-mark.ts';
 import { type Holder, type KnownVm, readHolder, tenantOfVm } from './tenant-rule.ts';
 
@@ -69,7 +72,7 @@ interface GatewaysParts {
   /** Returns the cluster's time. */
   readonly now: () => number;
   readonly restoreHold: RestoreHold;
-  readonly maxRecords: number;
+  readonly settings: MetadSettings;
 }
 
 /** The gateways in the state of this node. */
@@ -92,7 +95,8 @@ export class Gateways {
   /** The number of clients that have changed their owner since `#forgetRemovedNics` last cleared `#nics`. */
   #ownerChanges = 0;
 
-  constructor({ feed, now, restoreHold, maxRecords: maxEntries }: GatewaysParts) {
+  constructor({ feed, now, restoreHold, settings }: GatewaysParts) {
+    const maxEntries = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
     this.holders = new RecordCache({
       feed,
       maxEntries,

@@ -95,7 +95,7 @@ interface Post {
   readonly caller: Caller;
   readonly reporter: Reporter;
   readonly part: ReportPart;
-  readonly query: URLSearchParams | null;
+  readonly query: URLSearchParams;
 }
 
 /**
@@ -119,7 +119,7 @@ export class GuestReports {
 
   /** Serves the paths of reports. For a caller that may not report, a GET of these paths reads ordinary data. */
   route(response: PendingResponse, caller: Caller): RouteResult {
-    const { request, path, query } = response;
+    const { request, path } = response;
     const part = path === null ? null : reportPartAt(request.method, path);
     if (part === null) return null;
     const { freshness } = this.#parts;
@@ -128,10 +128,12 @@ export class GuestReports {
     const reporter = this.#findReporter(caller);
     if (reporter === null) return isPost ? refuse(freshness.findProblem() ?? REPORTS_OFF) : null;
     // Only the password needs a session token. `phone_home` can't send one, and must know the instance id instead.
-    const refusal = part === 'password' ? response.admit(caller, false) : null;
+    const refusal = part === 'password' ? response.admit(caller) : null;
     if (refusal !== null) return refuse(freshness.findProblem() ?? refusal);
     return asSecret(
-      isPost ? this.#take(request, { caller, reporter, part, query }) : this.#password(request, reporter),
+      isPost
+        ? this.#take(request, { caller, reporter, part, query: response.query })
+        : this.#password(request, reporter),
     );
   }
 
@@ -163,7 +165,7 @@ export class GuestReports {
     const sent = read(body.value);
     if (sent.type === 'problem') return sent;
     // With a cloud-init drive, the form has the drive's instance id. The snippet puts the host's into the URL.
-    const instanceId = sent.value.instanceId && (query?.get('instance_id') ?? sent.value.instanceId);
+    const instanceId = sent.value.instanceId && (query.get('instance_id') ?? sent.value.instanceId);
     const problem = await this.#store(request, reporter, { ...sent.value, instanceId, part });
     return problem === null ? ok('') : refuse(problem);
   }

@@ -70,14 +70,6 @@ export interface FirstFailure {
  * nothing.
  */
 export class PathEntry implements TokenAndProxy {
-  // The fast path (`repeat`) uses only the first eight fields. They are declared together so that they are adjacent in
-  // memory.
-  /**
-   * Whether the next read may take the fast path, `repeat`, which reaches this entry through the `Bookmark` of a cached
-   * response. True if the entry is in the log, and its last request was a GET that got 200 at once and had no claim. Any
-   * other code that changes or drops the entry must clear this flag.
-   */
-  mayRepeat = false;
   /** The version of the last response. If that response had none, the version of this node at that time. */
   version = 0;
   /**
@@ -132,14 +124,6 @@ export class PathEntry implements TokenAndProxy {
     this.place = place;
     this.method = method;
     this.path = path;
-  }
-
-  /** Notes another successful read. This is the fast path: see `mayRepeat`. */
-  repeat(version: number, time: number, sameSince: number | null): void {
-    this.version = version;
-    this.noteSent(version, sameSince);
-    this.time = time;
-    this.count += 1;
   }
 
   /**
@@ -205,13 +189,11 @@ export class ClientRecord implements GuestStatus {
   category: ClientCategory;
   /**
    * The epoch of the `RequestLog` when `category` was last computed. If the log has another epoch, the category must be
-   * computed again. A change of this client sets it to -1, which matches no epoch.
+   * computed again. A change of this client or the deletion of the record sets it to -1, which matches no epoch.
    */
   epoch: number;
   /** Counts how often `category` was computed, so it grows after each change of the client's entitlement. */
   revision = 1;
-  /** The last `revision` at which the client's rules were found to allow something of its mapping. */
-  mappedRevision = 0;
   /** The head of the linked list of entries. */
   newest: PathEntry | null = null;
   size = 0;
@@ -223,7 +205,7 @@ export class ClientRecord implements GuestStatus {
    * category is next computed.
    */
   isCopied = false;
-  /** When the client was last served, not counting the fast path and open requests. `lastServed` includes those. */
+  /** When the client was last served, not counting open requests. `lastServed` includes those. */
   servedAt = NEVER;
   refusal: Refusal | null = null;
   /** Its requests for boot files that it does not have. They are apart from `refusal`, because served guests probe for them too. */
@@ -293,8 +275,6 @@ export class ClientRecord implements GuestStatus {
     this.newest = oldest.next;
     this.size -= 1;
     if (superseded === undefined) this.forget(oldest);
-    // The bookmark of a cached response may still refer to the entry.
-    this.endRepeat(oldest);
     oldest.next = null;
     return true;
   }
@@ -307,17 +287,6 @@ export class ClientRecord implements GuestStatus {
     );
   }
 
-  /** Turns off the fast path for all entries, so that the next request for each path is recorded in full. */
-  endRepeats(): void {
-    for (let entry = this.newest; entry !== null; entry = entry.next) this.endRepeat(entry);
-  }
-
-  /** Turns off the fast path for one entry. The fast path does not update `servedAt`, so this catches up on that. */
-  endRepeat(entry: PathEntry): void {
-    if (entry.mayRepeat && entry.time > this.servedAt) this.servedAt = entry.time;
-    entry.mayRepeat = false;
-  }
-
   /**
    * Returns when the client was last served, or `NEVER`. A client with an open request is being served now, unless a
    * refusal shows that the request will get no data.
@@ -325,12 +294,9 @@ export class ClientRecord implements GuestStatus {
   lastServed(now: number): number {
     const { refusal } = this;
     const isCutOff = refusal !== null && (refusal.open > 0 || refusal.cause === 'noAccess');
-    let last = this.servedAt;
-    for (let entry = this.newest; entry !== null && last !== NEVER; entry = entry.next) {
-      if (entry.open !== null && !isCutOff) return now;
-      if (entry.mayRepeat && entry.time > last) last = entry.time;
-    }
-    return last;
+    if (this.servedAt === NEVER || isCutOff) return this.servedAt;
+    for (let entry = this.newest; entry !== null; entry = entry.next) if (entry.open !== null) return now;
+    return this.servedAt;
   }
 
   /** Whether the guest's last claim for some path is a failure. */

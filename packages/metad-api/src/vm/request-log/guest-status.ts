@@ -1,10 +1,8 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { RefusalCause } from '../../client/vm/delivery-guests.ts';
-import type { ApiRequest } from '../../core/http/api-request.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
-import type { Caller } from '../../core/view/caller.ts';
+import type { ObservedRequest } from '../../core/metadata/request-recorder.ts';
 import { isSourcePath } from '../../core/view/cloud-init.ts';
-import type { Entitlements } from '../../core/view/entitlement-cache.ts';
 import { SELF } from '../../core/view/mapping.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import { hasToken } from '../sessions/sessions.ts';
@@ -27,11 +25,7 @@ const OTHER_PATH_MS = 60_000;
 /** Stands for the HTTP status of a long poll or a stream that has just opened. */
 export const HELD = 0;
 
-interface Read {
-  readonly request: ApiRequest;
-  readonly caller: Caller | null;
-  readonly hasEnvelope: boolean;
-}
+type Read = Pick<ObservedRequest, 'request' | 'caller' | 'client' | 'hasEnvelope' | 'access'>;
 
 /** `emptyBoot`: see `ClientRecord.emptyBoot`. Null: the response shows neither that the guest is served nor refused. */
 type Verdict = RefusalCause | 'served' | 'emptyBoot' | null;
@@ -60,7 +54,6 @@ export class GuestStatusTracker {
   readonly gateways = new KnownGateways();
   readonly #log: RequestLog;
   readonly #feed: ChangeFeed;
-  readonly #entitlements: Entitlements;
   readonly #proxies: KnownProxies;
   /** By address, the oldest first. */
   readonly #unregistered = new Map<string, Unregistered>();
@@ -71,11 +64,9 @@ export class GuestStatusTracker {
   constructor(parts: {
     readonly log: RequestLog;
     readonly feed: ChangeFeed;
-    readonly entitlements: Entitlements;
   }) {
     this.#log = parts.log;
     this.#feed = parts.feed;
-    this.#entitlements = parts.entitlements;
     this.#proxies = new KnownProxies(parts.feed);
     parts.log.onUnregistered = (record) => this.#keepUnregistered(record);
   }
@@ -89,21 +80,13 @@ export class GuestStatusTracker {
     if (asserted !== null) {
       const assertedRecord = this.#log.recordFor(asserted.client);
       if (assertedRecord?.category.type === 'registered')
-        this.#refuseRecord(assertedRecord, asserted.cause, status === HELD && read);
+        this.#refuse(assertedRecord, asserted.cause, status === HELD && read);
     } else if (record?.category.type === 'registered') {
       const verdict = this.#classify(read, record, outcome);
       if (verdict === 'served') this.#serve(read, record, outcome.entry);
       else if (verdict === 'emptyBoot') this.#noteEmptyBoot(record);
-      else if (verdict !== null) this.#refuseRecord(record, verdict, status === HELD && read);
+      else if (verdict !== null) this.#refuse(record, verdict, status === HELD && read);
     } else if (caller.client !== null) this.#noteUnregistered(read, caller.client, outcome);
-  }
-
-  /**
-   * Remembers the proxy of a served read. The fast path of the `Recorder` calls this when a read comes through another
-   * proxy.
-   */
-  noteProxy({ request, caller }: Read): void {
-    if (caller !== null) this.#proxies.noteServed(request, caller);
   }
 
   /**
@@ -134,8 +117,9 @@ export class GuestStatusTracker {
 
   #classify(read: Read, record: ClientRecord, outcome: Outcome): Verdict {
     const { entry, status } = outcome;
-    // Most reads end here. A 200 can stand for a refusal only if the client's rules allow nothing of its mapping.
-    if (status === 200 && record.mappedRevision === record.revision) return 'served';
+    // Most reads end here, because the read itself has reported that the client's rules allow something of its mapping.
+    if ((status === 200 || status === 304) && (read.access === 'own' || read.access === 'range'))
+      return 'served';
     // A success may still show no data. The root and the branches of `/self` have an empty response instead of a 404. And
     // with `envelope=true`, the body can say that the client has no access.
     const mayBeEmpty =
@@ -156,15 +140,15 @@ export class GuestStatusTracker {
    * could read.
    */
   #classifyAccess(
-    { hasEnvelope }: Read,
+    read: Read,
     record: ClientRecord,
     { entry, status }: { readonly entry: PathEntry; readonly status: number },
   ): Verdict {
+    const { hasEnvelope } = read;
     if (entry.denialRevision !== record.revision || entry.denialHasEnvelope !== hasEnvelope) {
-      entry.denial = this.#findDenial(record, entry, hasEnvelope);
+      entry.denial = this.#findDenial(read, entry, hasEnvelope);
       entry.denialRevision = record.revision;
       entry.denialHasEnvelope = hasEnvelope;
-      if (entry.denial === null && isAtOrBelow(entry.path, SELF)) record.mappedRevision = record.revision;
     }
     const { denial, wasServed } = entry;
     const isMissing = status === STATUS_OF.notFound;
@@ -173,13 +157,14 @@ export class GuestStatusTracker {
     if (denial === 'mapping') {
       // A guest that reads other data may not need its mapping, so it is not refused. Boot files are not treated as such
       // data. A guest that reads with an envelope is refused in any case: see `findDenial`.
-      const usesOtherData = this.#stillRead(record, entry, OTHER_PATH_MS).some(
+      const usesOtherData = this.#stillRead(read, record, entry, OTHER_PATH_MS).some(
         ({ path }) => !isSourcePath(path),
       );
       return usesOtherData && !hasEnvelope ? null : 'noAccess';
     }
     if (!isMissing && status !== HELD) return 'served';
-    const isLost = (withinMs: number) => wasServed && this.#stillRead(record, entry, withinMs).length === 0;
+    const isLost = (withinMs: number) =>
+      wasServed && this.#stillRead(read, record, entry, withinMs).length === 0;
     if (denial === 'path') return isLost(OTHER_PATH_MS) ? 'noAccess' : null;
     // Operators remove boot files after the first boot. A guest that is served other data then only probes for them.
     if (isLost(RECENT_MS)) return 'noBootFiles';
@@ -187,25 +172,25 @@ export class GuestStatusTracker {
   }
 
   /** Returns the other paths at which the guest has lately been served, and that it may still read. */
-  #stillRead(record: ClientRecord, entry: PathEntry, withinMs: number): PathEntry[] {
+  #stillRead(read: Read, record: ClientRecord, entry: PathEntry, withinMs: number): PathEntry[] {
     const since = this.#log.now() - withinMs;
     return record.entries().filter((other) => {
       if (other === entry || !other.wasServed || (other.time < since && other.open === null)) return false;
-      const denial = this.#findDenial(record, other, false);
+      const denial = this.#findDenial(read, other, false);
       return denial === null || (denial === 'seed' && other.status !== STATUS_OF.notFound);
     });
   }
 
-  #findDenial({ client }: ClientRecord, { path }: PathEntry, hasEnvelope: boolean): Denial {
-    const known = isSourcePath(path) ? null : this.#entitlements.knownForSelf(client, this.#feed.version);
-    return findDenial(known ?? this.#entitlements.current(client), path, hasEnvelope);
+  #findDenial({ client }: Read, { path }: PathEntry, hasEnvelope: boolean): Denial {
+    const known = client.knownEntitlement(this.#feed.version, !isSourcePath(path));
+    return findDenial(known ?? client.entitlement(), path, hasEnvelope);
   }
 
-  #serve(read: Read, record: ClientRecord, entry: PathEntry | null): void {
+  #serve({ request, caller }: Read, record: ClientRecord, entry: PathEntry | null): void {
     record.servedAt = this.#log.now();
     record.refusal = null;
     record.emptyBoot = null;
-    this.noteProxy(read);
+    if (caller !== null) this.#proxies.noteServed(request, caller);
     if (entry === null) return;
     entry.wasServed = true;
     if (entry.denial !== null) entry.denialRevision = 0;
@@ -216,12 +201,6 @@ export class GuestStatusTracker {
     const now = this.#log.now();
     record.emptyBoot ??= new Refusal('noBootFiles', now);
     record.emptyBoot.repeat(now);
-  }
-
-  #refuseRecord(record: ClientRecord, cause: RefusalCause, openRead: Read | false): void {
-    // A read on the fast path would not clear the refusal, so the next read must be recorded in full.
-    if (record.refusal === null) record.endRepeats();
-    this.#refuse(record, cause, openRead);
   }
 
   /** Notes a refusal. `openRead` is the refused request if it stays open, and otherwise false. */

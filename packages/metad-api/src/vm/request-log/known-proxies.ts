@@ -3,7 +3,7 @@ import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf, inNetwork } from '../../core/http/client-name.ts';
 import { readAddress } from '../../core/http/ip-address.ts';
 import type { Caller } from '../../core/view/caller.ts';
-import type { Feed } from '../../core/view/record-cache.ts';
+import type { Feed } from '../../core/view/feed.ts';
 import { INSTANCE_HEADER } from '../callers/neutron.ts';
 
 /** The maximum number of remembered pairs of a proxy and a network. Beyond it, all are forgotten. */

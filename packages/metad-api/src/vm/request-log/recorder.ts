@@ -7,7 +7,6 @@ import { readEtags } from '../../core/http/etag.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
 import { splitTarget } from '../../core/http/target.ts';
 import type { ObservedRequest, OpenRequest, RequestRecorder } from '../../core/metadata/request-recorder.ts';
-import type { Entitlements } from '../../core/view/entitlement-cache.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Callers } from '../callers/callers.ts';
@@ -15,9 +14,8 @@ import { hasToken } from '../sessions/sessions.ts';
 import { noteClaim, readClaim } from './claims.ts';
 import {
   type ClientRecord,
-  isSamePlace,
   NEUTRON,
-  PathEntry,
+  type PathEntry,
   type RequestKind,
   UNIDENTIFIED,
 } from './client-record.ts';
@@ -65,7 +63,6 @@ interface RecorderParts {
   readonly log: RequestLog;
   readonly statuses: GuestStatusTracker;
   readonly feed: ChangeFeed;
-  readonly entitlements: Entitlements;
   readonly callers: Callers;
   readonly onAccess: ((entry: AccessEntry) => void) | undefined;
 }
@@ -84,46 +81,16 @@ export class Recorder implements RequestRecorder {
   /**
    * Notes a response after it was sent. `isWithdrawn` means that the request lost its access while it was
    * in progress, for example because its address got another owner. Such a response shows no data.
-   *
-   * This is in the path of every read. A repeated read of a cached response takes the fast path: the `Bookmark` of that
-   * response leads straight to the log's entry, without a search of the log.
+   * This code runs for every read.
    */
   noteAnswer(tracked: TrackedRequest, answer: Answer, isWithdrawn: boolean): void {
-    const { bookmark, request } = tracked;
-    const { status, version } = answer;
-    const isImmediateSuccess =
-      status === 200 && request.method === 'GET' && tracked.entry === undefined && !isWithdrawn;
-    if (!isImmediateSuccess || bookmark === null || version === null || tracked.claim !== null)
-      this.#note(tracked, answer, isWithdrawn);
-    else if (bookmark.entry instanceof PathEntry && mayRepeat(bookmark.entry, tracked)) {
-      bookmark.entry.repeat(version, this.#log.now(), tracked.sameSince);
-      if (noteTokenAndProxy(bookmark.entry, tracked)) this.#parts.statuses.noteProxy(tracked);
-      if (tracked.caller?.via === 'gateway')
-        this.#parts.statuses.gateways.notePlace(
-          this.#log.peek(this.#nameOf(tracked)),
-          tracked.caller,
-          request.gatewayKey,
-        );
-      if (this.#parts.onAccess !== undefined)
-        this.#logAccess(tracked, { kind: 'read', status, version, reason: null });
-    } else {
-      const entry = this.#note(tracked, answer, isWithdrawn);
-      bookmark.entry = entry;
-      // The fast path counts a read as served. That would be wrong for the empty response to a client without access.
-      if (entry !== null) entry.mayRepeat = entry.denial === null;
-    }
-  }
-
-  /** Records a response in full, and returns its entry. */
-  #note(tracked: TrackedRequest, answer: Answer, isWithdrawn: boolean): PathEntry | null {
     const { status } = answer;
     const path = pathOf(tracked);
     // Proxies request this path for their health checks.
-    if (path === FAVICON) return null;
+    if (path === FAVICON) return;
     const version = answer.version ?? this.#parts.feed.version;
     const isFault = reportsFault(answer);
-    const name = this.#nameOf(tracked);
-    const record = isFault ? (this.#log.peek(name) ?? null) : this.#log.recordFor(name);
+    const record = isFault ? (this.#log.peek(this.#nameOf(tracked)) ?? null) : this.#recordOf(tracked);
     const kind = tracked.entry === undefined ? 'read' : 'wait';
     const entry = kind === 'read' ? this.#enter(record, tracked, path) : this.release(tracked);
     // A 404 that terminates a request because its address has a new owner says nothing about the next request.
@@ -145,7 +112,6 @@ export class Recorder implements RequestRecorder {
       }
     }
     if (this.#parts.onAccess !== undefined) this.#logAccess(tracked, { kind, status, version, reason });
-    return entry;
   }
 
   /**
@@ -175,7 +141,7 @@ export class Recorder implements RequestRecorder {
   /** Notes a long poll or a stream that stays open. A long poll ends with `noteAnswer`, a stream with `release`. */
   hold(tracked: TrackedRequest, kind: 'wait' | 'stream'): void {
     const { version } = this.#parts.feed;
-    const record = this.#log.recordFor(this.#nameOf(tracked));
+    const record = this.#recordOf(tracked);
     const entry = this.#enter(record, tracked, pathOf(tracked));
     tracked.entry = entry;
     this.#parts.statuses.note(tracked, { record, entry, status: HELD });
@@ -206,7 +172,6 @@ export class Recorder implements RequestRecorder {
     const { entry } = tracked;
     this.#parts.statuses.release(tracked);
     if (entry == null) return null;
-    entry.mayRepeat = false;
     entry.noteSent(tracked.sentVersion, null);
     entry.version = Math.max(entry.version, entry.sentVersion);
     entry.time = this.#log.now();
@@ -217,6 +182,13 @@ export class Recorder implements RequestRecorder {
   #noteClaim({ claim, request }: TrackedRequest, entry: PathEntry, version: number): void {
     if (claim !== null && request.method === 'GET' && !this.#log.skipped.has(claimedVersion(claim)))
       noteClaim(entry, claim, { version, time: this.#log.now() });
+  }
+
+  #recordOf(tracked: TrackedRequest): ClientRecord | null {
+    const name = this.#nameOf(tracked);
+    return name === tracked.caller?.client
+      ? this.#log.recordOf(name, tracked.client)
+      : this.#log.recordFor(name);
   }
 
   #nameOf({ caller, request }: TrackedRequest): string {
@@ -236,7 +208,6 @@ export class Recorder implements RequestRecorder {
     const entry = this.#log.entryFor(record, tracked.request.method, path);
     if (entry === null) return null;
     noteTokenAndProxy(entry, tracked);
-    record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
     entry.wasRegistered = record.category.type === 'registered';
@@ -262,18 +233,17 @@ export class Recorder implements RequestRecorder {
   }
 
   #findReason(
-    { caller, request, path }: TrackedRequest,
+    { caller, client, request, path }: TrackedRequest,
     { answer, isWithdrawn, record }: ErrorResponse,
   ): string {
     if (caller?.fault !== undefined && answer.status < STATUS_OF.clientGone) return caller.fault;
     if (answer.status !== STATUS_OF.notFound || caller === null) return explainError(request, answer);
     if (isWithdrawn) return HANDOVER;
-    const { client } = caller;
-    if (client === null) return 'X-Forwarded-For has no valid address';
+    if (client.name === null) return 'X-Forwarded-For has no valid address';
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
       return 'this method or path is not available to this client';
     if (record?.category.type === 'nobody') return explainUnknownClient(caller);
-    const entitlement = this.#parts.entitlements.current(client);
+    const entitlement = client.entitlement();
     const isUnknownClient = record === null && entitlement.access === null && entitlement.boot === undefined;
     return isUnknownClient ? explainUnknownClient(caller) : explainMissing(entitlement, path);
   }
@@ -302,26 +272,14 @@ interface ErrorResponse {
   readonly entry: PathEntry | null;
 }
 
-/**
- * Whether a request may take the fast path with this entry. Copies of a VM have the same NIC, so they share a cached
- * response and its bookmark. The entry must therefore be that of the caller's place.
- */
-function mayRepeat(entry: PathEntry, { caller }: TrackedRequest): boolean {
-  return entry.mayRepeat && (entry.place === null || (caller !== null && isSamePlace(entry.place, caller)));
-}
-
-/**
- * Copies into the entry whether the request has a session token, and its proxy. Returns whether the proxy has changed.
- */
-function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest): boolean {
+/** Copies into the entry whether the request has a session token, and its proxy. */
+function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest): void {
   const via = caller?.via;
   const proxy = via === 'proxy' ? (request.peerAddress ?? null) : via === 'neutron' ? NEUTRON : null;
   // Each connection has its own copy of the address string. Keeping the entry's equal string avoids garbage in V8's old
   // generation.
-  const isNewProxy = entry.proxy !== proxy;
-  if (isNewProxy) entry.proxy = proxy;
+  if (entry.proxy !== proxy) entry.proxy = proxy;
   entry.hasToken = hasToken(request);
-  return isNewProxy;
 }
 
 /** Whether the client now has the state of its path at the version of the response. A 404 shows a deletion. */

@@ -1,6 +1,6 @@
 import type { Change, Version } from '@metad/kv-store';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
-import type { Entitlements } from '../../core/view/entitlement-cache.ts';
+import type { Client } from '../../core/view/client.ts';
 import { followsRanges } from '../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
@@ -55,7 +55,6 @@ export class RequestLog {
   /** The reads that hosts made from addresses that they have since lost. */
   readonly former: FormerRecords;
   readonly #feed: ChangeFeed;
-  readonly #entitlements: Entitlements;
   readonly #clock: Clock;
   readonly #limits: RequestLimits;
   readonly #quota: Quota;
@@ -76,12 +75,10 @@ export class RequestLog {
 
   constructor(parts: {
     readonly feed: ChangeFeed;
-    readonly entitlements: Entitlements;
     readonly clock: Clock;
     readonly limits?: RequestLimits | undefined;
   }) {
     this.#feed = parts.feed;
-    this.#entitlements = parts.entitlements;
     this.#clock = parts.clock;
     this.#limits = parts.limits ?? REQUEST_LIMITS;
     this.#quota = new Quota(this.#limits);
@@ -129,15 +126,29 @@ export class RequestLog {
     return this.#records.get(client);
   }
 
+  /** Like `recordFor`, without a search if the client's own record points to it. This code runs for every read. */
+  recordOf(name: string, client: Client): ClientRecord | null {
+    const { logRecord } = client;
+    if (logRecord instanceof ClientRecord && logRecord.epoch === this.#epoch) return logRecord;
+    const record = this.recordFor(client.name ?? name, client);
+    client.logRecord = record;
+    return record;
+  }
+
   /** Finds or creates the record for a new request. Returns null if the quota is used up. */
-  recordFor(client: string): ClientRecord | null {
+  recordFor(client: string, facts?: Client): ClientRecord | null {
     const known = this.#records.get(client);
-    if (known !== undefined && (known.epoch === this.#epoch || this.#maybeReclassify(known))) return known;
+    if (known !== undefined && (known.epoch === this.#epoch || this.#maybeReclassify(known, facts)))
+      return known;
     this.#tidy();
-    const category = this.#categoryOf(client);
+    const category = this.#categoryOf(client, facts);
     if (!this.#maybeAdmit(client, category)) return null;
     this.#serial += 1;
-    const record = new ClientRecord(copyOf(client), { serial: this.#serial, category, epoch: this.#epoch });
+    const record = new ClientRecord(facts?.name ?? copyOf(client), {
+      serial: this.#serial,
+      category,
+      epoch: this.#epoch,
+    });
     this.#records.set(record.client, record);
     return record;
   }
@@ -208,11 +219,7 @@ export class RequestLog {
     if (change.type === 'reset' || change.type === 'network') this.#epoch += 1;
     else if ('hosts' in change) {
       const records = change.hosts.flatMap((client) => this.#records.get(client) ?? []);
-      for (const record of records) {
-        record.epoch = -1;
-        // The client's next request must not take the fast path, so that it is classified again.
-        record.endRepeats();
-      }
+      for (const record of records) record.epoch = -1;
       if (change.type === 'owner' && records.length > 0)
         this.#feed.read((view) => this.#followOwners(view, records, change.version));
     }
@@ -251,10 +258,10 @@ export class RequestLog {
       this.former.noteUntracked({ after: 0, version: view.version() });
   }
 
-  #categoryOf(client: string): ClientCategory {
+  #categoryOf(client: string, facts?: Client): ClientCategory {
     if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.intern(networkNameOf(client)) };
-    const entitlement = this.#entitlements.knownForSelf(client, this.#feed.version);
-    if (entitlement !== null && !followsRanges(entitlement)) return REGISTERED;
+    const entitlement = facts?.knownEntitlement(this.#feed.version, true);
+    if (entitlement && !followsRanges(entitlement)) return REGISTERED;
     return this.#feed.read((view) => {
       if (isRegistered(view, client)) return REGISTERED;
       const range = findRange(view.registry(), client)?.name;
@@ -266,9 +273,9 @@ export class RequestLog {
    * Moves a record to its present category, or deletes it and returns false. When an address stops being registered,
    * its record ends, unless it has an open request.
    */
-  #maybeReclassify(record: ClientRecord): boolean {
+  #maybeReclassify(record: ClientRecord, facts?: Client): boolean {
     const { client, category: before } = record;
-    const category = this.#categoryOf(client);
+    const category = this.#categoryOf(client, facts);
     const isSameCategory = category.type === before.type && category.group === before.group;
     const hasEnded =
       !isSameCategory && before.type === 'registered' && record.isSilentSince(Number.POSITIVE_INFINITY);
@@ -301,7 +308,7 @@ export class RequestLog {
   }
 
   #delete(record: ClientRecord): void {
-    record.endRepeats();
+    record.epoch = -1;
     this.#records.delete(record.client);
     this.#quota.giveBack(record.client, record.category);
     this.#sharedPaths -= Math.max(0, record.size - this.#limits.ownPaths);

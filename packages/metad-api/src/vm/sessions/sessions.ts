@@ -7,7 +7,9 @@ import { NEVER, type Permit, type TokenCheck } from '../../core/metadata/permits
 import type { RouteResult } from '../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../core/read/freshness.ts';
 import type { Caller } from '../../core/view/caller.ts';
-import type { Owner, Owners } from '../../core/view/owners.ts';
+import type { Client } from '../../core/view/client.ts';
+import type { Clients } from '../../core/view/clients.ts';
+import { hasSessionModes, type Owner } from '../../core/view/owners.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
@@ -77,7 +79,7 @@ interface SessionParts {
   readonly freshness: Freshness;
   readonly callers: Callers;
   readonly networks: Networks;
-  readonly owners: Owners;
+  readonly clients: Clients;
   /** The cluster's time, so that a node with a wrong clock checks the expiry of tokens like the others. */
   readonly now: () => number;
 }
@@ -99,8 +101,8 @@ export class Sessions implements TokenCheck {
   readonly #feed: ChangeFeed;
   readonly #parts: SessionParts;
   readonly #counts = { reported: 0, required: 0 };
-  readonly #recordModes: RecordModes<string> = {
-    ofHost: (client) => (this.#hasHostModes ? this.#parts.owners.get(client)?.session : undefined),
+  readonly #recordModes: RecordModes<Client> = {
+    ofHost: (client) => (this.#hasHostModes ? client.owner()?.session : undefined),
     ofNetwork: (name) => this.#parts.networks.get(name)?.session,
   };
   #policy = NO_POLICY;
@@ -132,7 +134,7 @@ export class Sessions implements TokenCheck {
   /** Returns the mode that `admit` applies to this client. */
   modeOf(client: string): Mode {
     this.#refresh();
-    return this.#modeOf({ client });
+    return this.#modeOf(this.#parts.clients.of(client));
   }
 
   /** Checks a new read, and counts it if it has no valid token. */
@@ -140,12 +142,12 @@ export class Sessions implements TokenCheck {
     this.#refresh();
     const { request, caller } = permit;
     const { client } = caller;
-    const mode = this.#modeOf(caller);
+    const mode = this.#modeOf(permit.client, caller.via);
     if (mode === 'off') return null;
     const expiresAt =
       mode === 'required'
         ? this.#verify(permit)
-        : this.#tokenExpiry(request, client && subjectOf(client, this.#parts.owners.get(client)));
+        : this.#tokenExpiry(request, client && subjectOf(client, permit.client.owner()));
     if (expiresAt === 0) {
       this.#counts[mode] += 1;
       if (client !== null) this.clientsWithoutToken.add(client);
@@ -157,7 +159,7 @@ export class Sessions implements TokenCheck {
   /** Verifies the token again if the mode or the key is new. */
   recheck(permit: Permit): void {
     this.#refresh();
-    if (this.#modeOf(permit.caller) !== 'required') permit.expiresAt = NEVER;
+    if (this.#modeOf(permit.client, permit.caller.via) !== 'required') permit.expiresAt = NEVER;
     else if (permit.expiresAt === NEVER || permit.key !== this.#policy.key) this.#verify(permit);
   }
 
@@ -185,7 +187,7 @@ export class Sessions implements TokenCheck {
     const { client } = caller;
     if (client === null || !this.#parts.callers.isFromClientItself(request, caller))
       return refuse(caller.via === 'gateway' ? FORWARDED_BY_GUEST : FORWARDED);
-    const subject = subjectOf(client, this.#parts.owners.get(client));
+    const subject = subjectOf(client, this.#parts.clients.of(client).owner());
     const body = makeToken(key, { client: subject, expiresAt: this.#parts.now() + seconds * 1000 });
     const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
@@ -197,7 +199,7 @@ export class Sessions implements TokenCheck {
    */
   #verify(permit: Permit): number {
     const { client } = permit.caller;
-    permit.followOwner(this.#parts.owners);
+    permit.followOwner();
     // The subject is set only once, so a long poll with a token from before the registration of a host goes on.
     permit.subject ??= client && subjectOf(client, permit.owner ?? null);
     permit.key = this.#policy.key;
@@ -219,10 +221,10 @@ export class Sessions implements TokenCheck {
     return 0;
   }
 
-  #modeOf({ client, via }: Pick<Caller, 'client'> & Partial<Caller>): Mode {
+  #modeOf(client: Client, via?: Caller['via']): Mode {
     // An unknown instance sees nothing, and can't send a token.
-    if (client === null) return via === 'neutron' ? 'off' : this.#policy.standard;
-    return findMode(this.#policy, this.#recordModes, client, client);
+    if (client.name === null) return via === 'neutron' ? 'off' : this.#policy.standard;
+    return findMode(this.#policy, this.#recordModes, client.name, client);
   }
 
   /** Brings the policy up to date. This is in the path of every read, so it reads the state only once per version. */
@@ -232,7 +234,7 @@ export class Sessions implements TokenCheck {
       const stamp = stampOf(view);
       if (stamp !== this.#stamp) this.#policy = readPolicy(view);
       this.#stamp = stamp;
-      this.#hasHostModes = view.registry().names('session', { limit: 1 }).length > 0;
+      this.#hasHostModes = this.#parts.clients.isInUse(view, hasSessionModes);
       this.#readAt = version;
       this.#mustRead = false;
     });

@@ -155,7 +155,7 @@ describe('a client that reconnects', () => {
     await settle();
     node.clock.advance(200);
     await refused;
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
   });
 
   test('can use the id of a heartbeat, which covers hidden changes', async () => {
@@ -221,7 +221,7 @@ describe('a client that reads slowly', () => {
     expect(stream.isCut).toBe(false);
     for (let i = 0; i < 2; i += 1) node.clock.advance(15_000);
     await settle();
-    expect([stream.isCut, node.apps.waiters(), node.clock.timerCount]).toEqual([true, 0, 0]);
+    expect([stream.isCut, node.apps.waiters(), node.clock.timersLater()]).toEqual([true, 0, 0]);
   });
 });
 
@@ -237,7 +237,7 @@ describe('a stream ends', () => {
     parked.leave();
     blocked.leave();
     await settle();
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
     expect([parked.isEnded, blocked.isEnded]).toEqual([false, false]);
   });
 
@@ -252,7 +252,7 @@ describe('a stream ends', () => {
     await parked.untilEnded();
     await blocked.untilEnded();
     expect((await parked.events()).at(-1)).toEqual({ event: 'stopping', id: undefined, data: null });
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
     await expect(TestStream.open(node, '/other')).rejects.toThrow('503');
   });
 
@@ -286,13 +286,13 @@ describe('a stream ends', () => {
   });
 });
 
-test('heartbeats come every 15 seconds, spread over time, with a single timer', async () => {
+test('heartbeats come every 15 seconds, spread over time, with one timer besides that of the watches', async () => {
   let draws = 0;
   const random = (): number => (draws++ % 10) / 10;
   const node = new TestNode({}, { random });
   const streams: TestStream[] = [];
   for (let i = 0; i < 10; i += 1) streams.push(await TestStream.open(node, '/'));
-  expect(node.clock.timerCount).toBe(1);
+  expect(node.clock.timerCount).toBe(2);
   const beats = (): number =>
     streams.flatMap(({ chunks }) => chunks.filter((one) => one.startsWith(':'))).length;
   const counts: number[] = [];

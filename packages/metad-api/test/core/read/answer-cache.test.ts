@@ -8,8 +8,8 @@ import { cachedAnswerKey, fragmentHash } from '../../../src/core/read/answer-cac
 import { answerKey } from '../../../src/core/read/answer-keys.ts';
 import { renderProblem } from '../../../src/core/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
+import { Client } from '../../../src/core/view/client.ts';
 import { bootAt } from '../../../src/core/view/cloud-init.ts';
-import { Entitlements } from '../../../src/core/view/entitlement-cache.ts';
 import { compileEntitlement, EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
 import { HOST_GRANTS } from '../../../src/vm/grants/host-grants.ts';
@@ -145,7 +145,7 @@ async function fleet(hosts: number, settings = {}) {
   const numbers = Array.from({ length: hosts }, (_, n) => n + 1);
   const by = (name: (n: number) => string, value: (n: number) => unknown) =>
     Object.fromEntries(numbers.map((n) => [name(n), value(n)]));
-  const client = (n: number) => `10.1.0.${n}`;
+  const client = (n: number) => `10.1.${n >> 8}.${n & 255}`;
   const nodes = by(String, (n) => ({ name: `web-${n}` }));
   await node.write('PUT', '/v1/data', { shop: { release: '1', key: 'secret' }, nodes });
   const mappings = by(client, (n) => ({ node: `/nodes/${n}`, shop: '/shop' }));
@@ -154,12 +154,15 @@ async function fleet(hosts: number, settings = {}) {
     [`/nodes/${n}`, '/shop', '/shop/key'].map((path, i) => ({ path, mode: +(i < 2) }));
   await node.write('PUT', '/v1/rule', by(client, rules));
   const pages = node.replica.state.read((view) => vi.spyOn(view, 'leavesPage'));
+  const readAll = () => Promise.all(numbers.map((n) => node.json('/self', client(n))));
   return {
     node,
     clients: numbers.map(client),
-    readAll: () => Promise.all(numbers.map((n) => node.json('/self', client(n)))),
+    readAll,
+    /** A response is cached when it is requested again. */
+    fillCache: () => readAll().then(readAll),
     /** The branches that were read from the state since the last call. */
-    takeReads: () => pages.mock.calls.splice(0).map(([, path]) => path),
+    takeReads: () => pages.mock.calls.splice(0).flatMap(([tree, path]) => (tree === 'data' ? path : [])),
   };
 }
 
@@ -168,9 +171,9 @@ function sweepAll(node: TestNode) {
 }
 
 test.each(['true', 'false'])('the responses of removed hosts leave the cache, with data=%s', async (data) => {
-  const { node, readAll } = await fleet(3);
+  const { node, readAll, fillCache } = await fleet(3);
   node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
-  await readAll();
+  await fillCache();
   const { bytes } = node.apps.cache();
   for (let n = 1; n <= 20; n += 1) {
     const client = `10.2.0.${n}`;
@@ -178,6 +181,7 @@ test.each(['true', 'false'])('the responses of removed hosts leave the cache, wi
     const statuses = () => Promise.all(['/self', '/self/node/a', '/nocloud/user-data'].map(read));
     const host = { addresses: [client], data: { a: '1' }, cloudInit: { 'user-data': '#cloud-config\n' } };
     await node.write('PUT', `/v1/hosts/vm-${n}`, host);
+    await statuses();
     expect(await statuses()).toEqual([200, 200, 200]);
     await node.write('DELETE', `/v1/hosts/vm-${n}?data=${data}`);
     if (n % 2 === 0) expect(await statuses()).toEqual([404, 404, 404]);
@@ -191,15 +195,16 @@ test.each(['true', 'false'])('the responses of removed hosts leave the cache, wi
 test('the responses for removed keys of a live host leave the cache', async () => {
   const { node } = await fleet(1);
   await node.write('PUT', '/v1/data/shop/job', 'x');
-  expect(await node.json('/self/shop/job', '10.1.0.1')).toBe('x');
+  for (const _ of ['first', 'cached']) expect(await node.json('/self/shop/job', '10.1.0.1')).toBe('x');
+  expect(node.apps.cache().bytes).toBeGreaterThan(0);
   await node.write('DELETE', '/v1/data/shop/job');
   sweepAll(node);
   expect(node.apps.cache().bytes).toBe(0);
 });
 
 test('a sweep between a shared write and its first reader costs the other readers nothing', async () => {
-  const { node, readAll } = await fleet(3);
-  await readAll();
+  const { node, readAll, fillCache } = await fleet(3);
+  await fillCache();
   sweepAll(node);
   await node.write('PUT', '/v1/data/shop/release', '2');
   node.apps.sweepCaches();
@@ -211,7 +216,9 @@ test('a sweep between a shared write and its first reader costs the other reader
 test('a write costs readers only the branch that it changed', async () => {
   const { node, readAll, takeReads } = await fleet(3);
   await readAll();
-  expect(takeReads()).toEqual(['/nodes/1', '/shop', '/nodes/2', '/nodes/3']);
+  expect(takeReads()).toEqual(['/nodes/1', '/shop', '/nodes/2', '/nodes/2', '/shop', '/nodes/3']);
+  await readAll();
+  expect(takeReads()).toEqual(['/nodes/1', '/nodes/3']);
   await node.write('PUT', '/v1/data/nodes/9/name', 'web-9');
   await node.write('PUT', '/v1/mapping/10.1.0.9/node', '/nodes/9');
   await readAll();
@@ -219,7 +226,7 @@ test('a write costs readers only the branch that it changed', async () => {
   await node.write('PUT', '/v1/data/nodes/2/name', 'db');
   await readAll();
   expect(takeReads()).toEqual(['/nodes/2']);
-  const load = vi.spyOn(Entitlements.prototype, 'forSelf');
+  const load = vi.spyOn(Client.prototype, 'entitlementForSelf');
   await node.write('PUT', '/v1/data/shop/release', '2');
   expect((await readAll())[1]).toEqual({ node: { name: 'db' }, shop: { release: '2' } });
   expect(takeReads()).toEqual(['/shop']);
@@ -240,17 +247,21 @@ test('one change of a shared branch answers all waiting hosts with one read', as
 });
 
 test('a full cache keeps the shared branch and the hosts that ask often', async () => {
-  const { node, clients, takeReads } = await fleet(200, { maxAnswerCacheBytes: 10_000 });
+  const { node, clients, readAll, takeReads } = await fleet(200, { maxAnswerCacheBytes: 10_000 });
+  await readAll();
+  takeReads();
   for (const client of clients) for (const asker of [client, '10.1.0.1']) await node.json('/self', asker);
-  expect(takeReads().toSorted()).toEqual([...clients.map((_, i) => `/nodes/${i + 1}`), '/shop'].sort());
+  expect(takeReads()).toEqual(clients.map((_, i) => `/nodes/${i + 1}`).toSpliced(1, 1));
   expect(node.apps.cache().bytes).toBeLessThanOrEqual(10_000);
 });
 
-test('reads of /self fill only an eighth of the cache of entitlements', async () => {
-  const { readAll } = await fleet(10, { maxCachedClients: 32 });
+test('only repeated reads of /self keep an entitlement, and they fill only half of the cache', async () => {
+  const { readAll } = await fleet(400, { maxCachedClients: 128 });
   const load = vi.spyOn(EntitlementReader.prototype, 'read');
   expect((await readAll())[9]).toEqual({ node: { name: 'web-10' }, shop: { release: '1' } });
-  expect(load).toHaveBeenCalledTimes(4);
+  expect(load).not.toHaveBeenCalled();
+  await readAll();
+  expect(load).toHaveBeenCalledTimes(Math.ceil((512 - 400) / 7));
   load.mockRestore();
 });
 
@@ -298,7 +309,8 @@ test('two clients whose cached answers have the same key get their own responses
     await node.write('PUT', `/v1/data/${client}`, client);
     await node.write('PUT', `/v1/mapping/${client}/ip`, `/${client}`);
   }
-  for (const client of [...pair, ...pair]) expect(await node.json('/self', client)).toEqual({ ip: client });
+  for (const client of [...pair, ...pair, ...pair])
+    expect(await node.json('/self', client)).toEqual({ ip: client });
 });
 
 test('two values whose keys have the same hash are both cached, and not confused', async () => {
@@ -321,14 +333,15 @@ test('two values whose keys have the same hash are both cached, and not confused
   takeReads();
   for (const client of ['10.1.0.1', '10.1.0.2', '10.1.0.1'])
     for (const path of pair) expect(await node.json(path, client)).toEqual({ path });
-  expect(takeReads()).toEqual(pair);
+  expect(takeReads()).toEqual([...pair, ...pair]);
 });
 
 test('a cached envelope needs no entitlement, and follows a change of access', async () => {
   const { node, clients } = await fleet(3, { maxCachedClients: 2 });
   const readAll = () => Promise.all(clients.map((client) => node.json('/self?envelope=true', client)));
   await readAll();
-  const load = vi.spyOn(Entitlements.prototype, 'forSelf');
+  await readAll();
+  const load = vi.spyOn(Client.prototype, 'entitlementForSelf');
   expect(await readAll()).toMatchObject([{ access: 'own' }, { access: 'own' }, { access: 'own' }]);
   expect(load).not.toHaveBeenCalled();
   load.mockRestore();
@@ -338,8 +351,8 @@ test('a cached envelope needs no entitlement, and follows a change of access', a
 });
 
 test('a replaced state empties the cache, even at the same version', async () => {
-  const { node, readAll, takeReads } = await fleet(1);
-  await readAll();
+  const { node, readAll, fillCache, takeReads } = await fleet(1);
+  await fillCache();
   takeReads();
   const batch = node.replica.applyAll([]);
   node.replica.publish({ ...batch, changes: [{ type: 'reset', version: version(batch.version) }] });
@@ -351,7 +364,7 @@ test("a host's new connections need no entitlement, until it loses its access", 
   const { node, clients } = await fleet(8, { maxCachedClients: 2 });
   const ranks = () => clients.map((client) => node.apps.claimants.ofConnection(client).rank);
   expect(new Set(ranks())).toEqual(new Set(['client']));
-  const load = vi.spyOn(EntitlementReader.prototype, 'read');
+  const load = vi.spyOn(Client.prototype, 'entitlementForSelf');
   ranks();
   expect(load).not.toHaveBeenCalled();
   load.mockRestore();

@@ -105,7 +105,7 @@ describe('during the comparison', () => {
     await node.write('PUT', '/v1/rule', rulesOf());
     await node.write('PUT', '/v1/data/nodes/k5', 'new');
     for (const one of held) expect(await one.json()).toMatchObject({ k5: 'new' });
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
   });
 
   test('new data that only the old rules would show end no wait', async () => {
@@ -144,7 +144,7 @@ describe('during the comparison', () => {
     await node.write('PUT', '/v1/rule', rulesOf());
     node.apps.stop();
     for (const one of long) expect((await one.response).status).toBe(200);
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
   });
 
   test('nothing is compared while the state is ahead of the published changes', async () => {

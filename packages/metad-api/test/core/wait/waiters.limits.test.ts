@@ -31,7 +31,7 @@ describe('jitter', () => {
     expect(await late.isAnswered()).toBe(false);
     node.clock.advance(8000);
     expect(await late.json()).toBe('y');
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
   });
 
   test('never exceeds the time-out', async () => {

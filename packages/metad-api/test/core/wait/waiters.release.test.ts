@@ -56,7 +56,7 @@ describe('one change that ends the waits of many', () => {
     expect(await Promise.all(waits)).toEqual(Array.from({ length: MANY }, () => 'x'));
     expect(new Set(ids).size).toBe(MANY);
     expect(order.indexOf('asked')).toBeLessThan(MANY);
-    expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
+    expect([node.apps.waiters(), node.clock.timersLater()]).toEqual([0, 0]);
   });
 
   test('misses no wait that begins or ends while others are being answered', async () => {

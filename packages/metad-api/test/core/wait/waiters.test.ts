@@ -29,7 +29,7 @@ describe('a wait ends after', () => {
       version,
     ]);
     expect(node.apps.waiters()).toBe(0);
-    expect(node.clock.timerCount).toBe(0);
+    expect(node.clock.timersLater()).toBe(0);
   });
 
   test('the creation of a missing path, or the deletion of a parent', async () => {
@@ -369,7 +369,7 @@ describe('the duration of a wait', () => {
       [200, version],
       [404, version],
     ]);
-    expect(node.clock.timerCount).toBe(0);
+    expect(node.clock.timersLater()).toBe(0);
   });
 
   test.each(['index=1&wait=5m', 'prev_version=2&wait=1'])('%s does not return at once', async (query) => {

@@ -86,14 +86,14 @@ test('repeated reads count in full, whatever happens to their entry in between',
   expect(await newest()).toMatchObject({ host: null, status: 200, count: 4 });
 });
 
-test('a cached read finds its entry without a search, and all formats of a path count together', async () => {
+test('a later read finds its record without a search, and all formats of a path count together', async () => {
   const node = new ObservedNode();
   await node.addWeb('web', WEB);
   const searches = vi.spyOn(RequestLog.prototype, 'recordFor');
   for (let n = 0; n < 3; n += 1)
     for (const accept of ['application/json', 'text/plain'])
       await node.read(WEB, '/self', { headers: { accept } });
-  expect(searches).toHaveBeenCalledTimes(2);
+  expect(searches).toHaveBeenCalledOnce();
   searches.mockRestore();
   expect((await node.requests()).requests).toMatchObject([{ path: '/self', count: 6 }]);
 });

@@ -29,7 +29,7 @@ import { respond } from '../../routing/respond.ts';
 import { CONSISTENCY, queryOf, response, type SchemaOf, wholeNumber } from '../../routing/schemas.ts';
 import type { MetadSettings } from '../../settings.ts';
 import type { Steps } from '../../steps.ts';
-import type { Entitlements } from '../../view/entitlement-cache.ts';
+import type { Clients } from '../../view/clients.ts';
 import type { Branch, ReadLimits } from '../../view/leaf-reader.ts';
 import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
@@ -50,7 +50,7 @@ export interface ManageParts {
   readonly barriers: SharedBarriers;
   readonly catchUp: CatchUp;
   /** The compiled mapping and rules of each client of the metadata port. */
-  readonly entitlements: Entitlements;
+  readonly clients: Clients;
   /** Serves reads in the same way as the metadata API. */
   readonly reader: CachedReader;
   /** Serves all other reads of the state. */

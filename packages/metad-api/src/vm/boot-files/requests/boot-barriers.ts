@@ -1,10 +1,9 @@
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import type { Arrival } from '../../../core/metadata/admission.ts';
 import type { PendingResponse } from '../../../core/metadata/pending-response.ts';
-import { isLongPollOrStream } from '../../../core/metadata/request-kinds.ts';
 import type { SharedBarriers } from '../../../core/read/shared-barriers.ts';
 import type { Caller } from '../../../core/view/caller.ts';
-import type { Owners } from '../../../core/view/owners.ts';
+import type { Clients } from '../../../core/view/clients.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';
 import { TOKEN_HEADERS } from '../../sessions/sessions.ts';
@@ -34,7 +33,7 @@ interface IndexBarrier {
 
 export interface BootBarrierParts {
   readonly callers: Callers;
-  readonly owners: Owners;
+  readonly clients: Clients;
   readonly barriers: SharedBarriers;
   readonly clock: Clock;
 }
@@ -64,12 +63,12 @@ export class BootBarriers {
 
   /** Lets a request for a boot file share a barrier. Returns false if the request must pass its own barrier. */
   tryShare(response: PendingResponse): boolean {
-    const { callers, owners, barriers, clock } = this.#parts;
-    const { request, path, query } = response;
+    const { callers, clients, barriers, clock } = this.#parts;
+    const { request, path, options } = response;
     if (path === null || !AFTER_INDEX.some((pattern) => pattern.test(path))) return false;
-    if (query !== null || isLongPollOrStream(request, query) || barriers.isFailing) return false;
+    if (options.hasQuery || options.staysOpen || barriers.isFailing) return false;
     const caller = callers.identify(request);
-    if (caller.client === null || caller.refusal || owners.get(caller.client) === null) return false;
+    if (caller.client === null || caller.refusal || clients.of(caller.client).owner() === null) return false;
     const key = keyOf(response, caller);
     const barrier = this.#recent.get(key);
     if (barrier === undefined || clock.now() - barrier.begunAt >= SHARE_MS) return false;

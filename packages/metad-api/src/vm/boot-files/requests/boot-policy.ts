@@ -4,7 +4,6 @@ import { NO_STORE } from '../../../core/http/headers.ts';
 import { UNREGISTERED_ROUTE } from '../../../core/http/observer.ts';
 import { ok, refuse } from '../../../core/http/problem.ts';
 import type { BootPolicy } from '../../../core/metadata/admission.ts';
-import { isLongPollOrStream } from '../../../core/metadata/request-kinds.ts';
 import { PLAIN_TEXT } from '../../../core/render/error-answer.ts';
 import type { Networks } from '../../networks/networks.ts';
 import { EC2_TOKEN_HEADER } from '../../sessions/sessions.ts';
@@ -32,9 +31,9 @@ export function createBootPolicy(
     noteBarrier: (arrival) => barriers?.note(arrival),
     guard: (arrival, check) => boots.guard(arrival, check),
     holdUnregistered(response, caller) {
-      const { request, path, query } = response;
+      const { request, path, options } = response;
       const mustWait = path !== null && unregistered.mustWait(request, caller, path);
-      if (!mustWait || isLongPollOrStream(request, query)) return null;
+      if (!mustWait || options.staysOpen) return null;
       const problem = freshness.findProblem();
       if (problem !== null) return refuse(problem);
       response.countAs(UNREGISTERED_ROUTE);

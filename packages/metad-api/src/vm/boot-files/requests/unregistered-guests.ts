@@ -6,8 +6,8 @@ import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
 import { unavailable } from '../../../core/http/problem.ts';
 import { errorAnswer } from '../../../core/render/error-answer.ts';
 import type { Caller } from '../../../core/view/caller.ts';
+import type { Clients } from '../../../core/view/clients.ts';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
-import type { Owners } from '../../../core/view/owners.ts';
 import type { Networks } from '../../networks/networks.ts';
 import { HELD_GUEST } from '../../request-log/reasons.ts';
 import { EC2_TTL_HEADER, TOKEN_PATH } from '../../sessions/sessions.ts';
@@ -29,11 +29,11 @@ const TOO_EARLY = 425;
  */
 export class UnregisteredGuests {
   readonly #networks: Networks;
-  readonly #owners: Owners;
+  readonly #clients: Clients;
 
-  constructor({ networks, owners }: { readonly networks: Networks; readonly owners: Owners }) {
+  constructor({ networks, clients }: { readonly networks: Networks; readonly clients: Clients }) {
     this.#networks = networks;
-    this.#owners = owners;
+    this.#clients = clients;
   }
 
   /**
@@ -43,7 +43,7 @@ export class UnregisteredGuests {
   mustWait(request: ApiRequest, { client, refusal }: Caller, path: string): boolean {
     if (!this.#networks.mayHold || client === null || !isBootRequest(request, path)) return false;
     const holds = this.#networks.get(networkNameOf(client))?.holdUnregistered === true;
-    return holds && (refusal !== undefined || this.#owners.get(client) === null);
+    return holds && (refusal !== undefined || this.#clients.of(client).owner() === null);
   }
 }
 

@@ -1,7 +1,6 @@
 import { unreachable } from '@metad/raft-core';
 import type { Replica } from '../../../core/replica.ts';
 import { stepwise } from '../../../core/scheduler.ts';
-import type { Entitlements } from '../../../core/view/entitlement-cache.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';
@@ -28,7 +27,6 @@ export interface DeliveryOptions {
 interface DeliveryParts extends DeliveryOptions {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
-  readonly entitlements: Entitlements;
   readonly callers: Callers;
   readonly clock: Clock;
   readonly gatewayQueries: { answer(query: GatewayQuery): string };
@@ -66,7 +64,6 @@ export class DeliveryTracker {
     this.#gatewayQueries = parts.gatewayQueries;
     this.#log = new RequestLog({
       feed,
-      entitlements: parts.entitlements,
       clock,
       limits: parts.requestLimits,
     });

@@ -11,7 +11,7 @@ import type { Freshness, FreshnessResult } from '../../../core/read/freshness.ts
 import type { SharedBarriers } from '../../../core/read/shared-barriers.ts';
 import { isInvited, type Replica } from '../../../core/replica.ts';
 import type { Caller } from '../../../core/view/caller.ts';
-import type { Owners } from '../../../core/view/owners.ts';
+import type { Clients } from '../../../core/view/clients.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { isBootRequest } from '../../boot-files/requests/unregistered-guests.ts';
@@ -42,7 +42,7 @@ interface EnrollerParts {
   readonly callers: Callers;
   readonly gateways: Gateways;
   readonly networks: Networks;
-  readonly owners: Owners;
+  readonly clients: Clients;
   readonly clock: Clock;
 }
 
@@ -75,9 +75,9 @@ export class Enroller {
   }
 
   #needsHost({ client, refusal }: Caller): boolean {
-    const { networks, owners } = this.#parts;
+    const { networks, clients } = this.#parts;
     if (client === null || networks.get(networkNameOf(client))?.enroll === undefined) return false;
-    return refusal !== undefined || owners.get(client) === null;
+    return refusal !== undefined || clients.of(client).owner() === null;
   }
 
   async #enroll(response: PendingResponse, nic: string): Promise<Problem | null> {

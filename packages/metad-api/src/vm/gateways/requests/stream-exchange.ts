@@ -31,6 +31,7 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
   readonly target: string;
   readonly gatewayKey: string;
   readonly socket: Socket;
+  readonly sharesConnection = true;
   readonly #stream: ServerHttp2Stream;
   readonly #headers: IncomingHttpHeaders;
   readonly #port: GatewayStream['port'];

@@ -21,6 +21,7 @@ import { spacedBarriers } from '../../../core/read/spaced-barriers.ts';
 import { checkDocument } from '../../../core/routing/invalid.ts';
 import { parseAtOnce } from '../../../core/routing/json-body.ts';
 import type { Caller } from '../../../core/view/caller.ts';
+import type { Clients } from '../../../core/view/clients.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Callers } from '../../callers/callers.ts';
@@ -56,6 +57,7 @@ interface TokenParts {
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
   readonly callers: Callers;
+  readonly clients: Clients;
   readonly sessions: Sessions;
   readonly transfers: Transfers;
   readonly clock: Clock;
@@ -100,7 +102,9 @@ export class IdentityTokens {
     const { client } = callerNow;
     const binding = this.#bindingOf(callerNow);
     if (client !== caller.client || binding?.tenure !== bindingAtArrival?.tenure) return refuse(REASSIGNED);
-    const refusal = sessions.admit(new Permit(request, callerNow, feed.version));
+    const refusal = sessions.admit(
+      new Permit(request, callerNow, this.#parts.clients.of(client), feed.version),
+    );
     if (refusal !== null) return refuse(refusal);
     if (client === null || binding === undefined) return refuse(NO_IDENTITY);
     const { algorithms }: Issuer = JSON.parse(stored);

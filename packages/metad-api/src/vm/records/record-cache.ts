@@ -1,14 +1,7 @@
 import type { Change, Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
-
-/** The parts of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
-export interface Feed {
-  readonly version: Version;
-  readonly publishedVersion: Version;
-  listen(listener: (changes: readonly Change[]) => void): void;
-  read<T>(readView: (view: StateView, version: Version) => T): T;
-}
+import { type Cached, SecondChanceCache, takeIsIdle } from '../../core/second-chance-cache.ts';
+import type { Feed } from '../../core/view/feed.ts';
 
 interface CacheOptions<V> {
   readonly feed: Feed;

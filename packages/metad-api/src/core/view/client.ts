@@ -1,0 +1,184 @@
+import { type Version, version as versionOf } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
+import type { CompactSet } from '../compact-set.ts';
+import type { Cached } from '../second-chance-cache.ts';
+import type { Clients } from './clients.ts';
+import { type Entitlement, NO_ENTITLEMENT, readOwnGrant, sharedSourceOf } from './entitlements.ts';
+import { hasSessionModes, type Owner, readOwner } from './owners.ts';
+
+/** A client had this entitlement from one version until another, both included, and perhaps for longer. */
+export interface Period {
+  readonly entitlement: Entitlement;
+  readonly from: Version;
+  readonly until: Version;
+}
+
+/** What lets a client see anything: its own rules, mapping or boot files, or the grant of a range. */
+export type Standing = 'own' | 'range' | 'none';
+
+const MAX_EARLIER = 8;
+const NO_PERIODS: readonly Period[] = [];
+
+/**
+ * What this node knows about one client. Each fact is read from the state when it is first needed. All facts hold for one
+ * span of versions, which grows until the feed's stamp for the client shows a change.
+ *
+ * The methods without a view may open a read transaction, so they must not run inside one.
+ */
+export class Client implements Cached {
+  /** `ADDRESS` or `ADDRESS@NETWORK`. Null for all senders that can't be identified, which see no data. */
+  readonly name: string | null;
+  isUsed = false;
+  weight = 0;
+  /** Belongs to the request log. */
+  logRecord: object | null = null;
+  /** Belongs to `OpenPermits`. See `Clients.pin`. */
+  permits: CompactSet<object> = null;
+  /** Belongs to `WatchIndex`. See `Clients.pin`. */
+  watches: CompactSet<object> = null;
+  readonly #clients: Clients;
+  #epoch = -1;
+  #from = versionOf(0);
+  #until = versionOf(0);
+  /** See `sharedSourceOf`. */
+  #source: string | null = null;
+  #owner: Owner | null | undefined;
+  #standing: Standing | undefined;
+  #entitlement: Entitlement | null = null;
+  /** Whether `#entitlement` is meant only for a first read: see `entitlementForSelf`. */
+  #isDraft = false;
+  /** The entitlements before the client's last changes, newest first. */
+  #earlier = NO_PERIODS;
+
+  constructor(name: string | null, clients: Clients) {
+    this.name = name;
+    this.#clients = clients;
+  }
+
+  /** The owner of the address in the newest state. Null if the address is free. */
+  owner(): Owner | null {
+    const { name } = this;
+    const clients = this.#clients;
+    if (name === null) return null;
+    if (this.#owner !== undefined && this.#holdsAt(clients.feed.version)) return this.#owner;
+    return clients.feed.read((view, version) => {
+      this.#moveTo(version);
+      this.#owner = readOwner(view, name, clients.isInUse(view, hasSessionModes));
+      return this.#owner;
+    });
+  }
+
+  standing(): Standing {
+    const { feed } = this.#clients;
+    if (this.#standing !== undefined && this.#holdsAt(feed.version)) return this.#standing;
+    return feed.read((view) => {
+      const standing = standingOf(this.entitlementForSelf(view));
+      return standing === 'none' ? standingOf(this.entitlementIn(view)) : standing;
+    });
+  }
+
+  /** The entitlement in the newest state. */
+  entitlement(): Entitlement {
+    const { feed } = this.#clients;
+    return this.knownEntitlement(feed.version) ?? feed.read((view) => this.entitlementIn(view));
+  }
+
+  /** The entitlement at this version, if that needs no query. A draft has no `boot`. */
+  knownEntitlement(version: Version, allowsDraft = false): Entitlement | null {
+    if (this.name === null) return NO_ENTITLEMENT;
+    return (allowsDraft || !this.#isDraft) && this.#holdsAt(version) ? this.#entitlement : null;
+  }
+
+  entitlementIn(view: StateView): Entitlement {
+    return this.knownEntitlement(view.version()) ?? this.#load(view, false);
+  }
+
+  /**
+   * Like `entitlementIn`, for a connection or a read below `/self`. Most clients read once and then stay away, so the
+   * result is usually a *draft*: it has no boot files and no digest, and is soon dropped.
+   */
+  entitlementForSelf(view: StateView): Entitlement {
+    const known = this.knownEntitlement(view.version(), true);
+    return known ?? this.#load(view, this.#standing === undefined || !this.#clients.hasSpace);
+  }
+
+  /** The last outdated entitlement that was read up to `version`. The client may have changed after its period. */
+  earlierEntitlement(version: Version): Period | undefined {
+    return this.#earlier.find(({ from }) => from <= version);
+  }
+
+  /** Whether a published change after `since` may concern the client, or the source of its present entitlement. */
+  mayHaveChanged(since: Version): boolean {
+    return this.#clients.feed.latest.concernsClient(this.name ?? '', this.#source, since);
+  }
+
+  dropDraft(): void {
+    if (this.#isDraft) this.#entitlement = null;
+  }
+
+  /** Forgets what no long poll can need anymore. Returns whether the record still knows anything of use. */
+  tidy(): boolean {
+    const { feed } = this.#clients;
+    if (!this.#earlier.some(({ until }) => feed.covers(until))) this.#earlier = NO_PERIODS;
+    if (!this.#holdsAt(feed.publishedVersion)) return feed.covers(this.#until);
+    // The last request of a removed host leaves a record without access, and no later change invalidates it.
+    return (this.#standing ?? 'none') !== 'none' || this.#earlier.length > 0;
+  }
+
+  #load(view: StateView, mayBeDraft: boolean): Entitlement {
+    const clients = this.#clients;
+    const name = this.name ?? '';
+    const version = view.version();
+    this.#moveTo(version);
+    const grant = readOwnGrant(view, name);
+    const draft = mayBeDraft ? clients.draftOf(this, grant, view) : null;
+    const entitlement = draft ?? clients.reader.read(view, name, grant);
+    this.#entitlement = entitlement;
+    this.#isDraft = draft !== null;
+    this.#from = this.#until = version;
+    this.#source = sharedSourceOf(name, entitlement);
+    this.#standing = standingOf(entitlement);
+    if (draft !== null) {
+      // Boot files may still give the client a standing.
+      if (this.#standing === 'none') this.#standing = undefined;
+      return draft;
+    }
+    // While the state is ahead of the feed, unchanged clients are read again too.
+    const [last] = this.#earlier;
+    if (last?.entitlement.id === entitlement.id && !this.mayHaveChanged(last.until))
+      this.#earlier = this.#earlier.slice(1);
+    clients.weigh(this, grant, this.#earlier.length);
+    return entitlement;
+  }
+
+  /** Forgets the facts, unless they hold at this version. */
+  #moveTo(version: Version): void {
+    if (this.#holdsAt(version)) return;
+    const entitlement = this.#entitlement;
+    if (this.#epoch !== this.#clients.epoch) this.#earlier = NO_PERIODS;
+    else if (entitlement !== null && !this.#isDraft) {
+      const period = { entitlement, from: this.#from, until: this.#until };
+      this.#earlier = [period, ...this.#earlier].slice(0, MAX_EARLIER);
+    }
+    this.#epoch = this.#clients.epoch;
+    this.#from = this.#until = version;
+    this.#owner = this.#standing = undefined;
+    this.#entitlement = this.#source = null;
+  }
+
+  /** Also extends the span. Only published changes prove that a client is unchanged. */
+  #holdsAt(version: Version): boolean {
+    const { epoch, feed } = this.#clients;
+    if (this.#epoch !== epoch) return false;
+    if (this.#until < feed.publishedVersion) {
+      if (this.mayHaveChanged(this.#until)) return false;
+      this.#until = feed.publishedVersion;
+    }
+    return this.#from <= version && version <= this.#until;
+  }
+}
+
+function standingOf({ access, boot, range }: Entitlement): Standing {
+  if (!access?.allowsAnything && boot === undefined) return 'none';
+  return range === undefined ? 'own' : 'range';
+}
