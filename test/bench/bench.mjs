@@ -39,6 +39,7 @@ import { measureOverwrites } from './suites/overwrites.mjs';
 import { measurePatches } from './suites/patches.ts';
 import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
+import { measureReadCosts } from './suites/read-costs.ts';
 import { measureReadStages } from './suites/read-stages.ts';
 import { measureRegistrations } from './suites/register.ts';
 import { measureReleaseCluster } from './suites/release-cluster.ts';
@@ -69,6 +70,7 @@ const SUITES = {
   'idle-gateways': measureIdleGateways,
   first: measureFirstReads,
   'read-stages': measureReadStages,
+  'read-costs': measureReadCosts,
   read: measureReads,
   fleet: measureFleet,
   profiles: measureProfiles,
@@ -104,6 +106,7 @@ const SUITES = {
 };
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
 const WITH_CASES = [
+  'read-costs',
   'app-cluster',
   'patches',
   'scaling',
@@ -134,6 +137,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)
   read-stages  the CPU time of each stage of a first read and of a wake-up
+  read-costs  the CPU time of first reads, cached reads and long polls, compared with release ${COMPARED_RELEASE}
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   profiles    100,000 hosts in one profile: a change of its user-data, the size of the state, and the CPU of a first boot,

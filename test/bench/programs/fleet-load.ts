@@ -1,10 +1,9 @@
 // A load generator whose requests come from many hosts. Its argument is a `FleetJob` as JSON. Prints a `FleetResult`.
 
-import { connect, type Socket } from 'node:net';
 import type { Block } from '../../../examples/learner-capacity/fleet.ts';
+import { Connection, isSuccess, PROXY } from '../fleet/connection.ts';
 import { type Question, requestsOf, sourceOf } from '../fleet/requests.ts';
 import { cpuSeconds } from '../processes.mjs';
-import { responseLength } from './http-messages.mjs';
 
 export interface FleetJob {
   readonly port: number;
@@ -24,8 +23,6 @@ export interface FleetResult {
   readonly failed: number;
   readonly firstFailure: string | null;
 }
-
-const PROXY = '127.0.0.1';
 
 const job: FleetJob = JSON.parse(process.argv[2] ?? '');
 const { port, hosts, question, seconds } = job;
@@ -50,47 +47,22 @@ function nextHost(): number | undefined {
   return isOver ? undefined : hosts.from + Math.floor(Math.random() * hosts.count);
 }
 
-class Connection {
-  readonly #socket: Socket;
-  #pending: Buffer | null = null;
-  #onResponse = (_response: Buffer): void => undefined;
-
-  constructor(localAddress: string) {
-    // A bound socket could not reuse the ports of closed connections.
-    const source = localAddress === PROXY ? {} : { localAddress };
-    this.#socket = connect({ host: '127.0.0.1', port, ...source, noDelay: true });
-    this.#socket.on('data', (chunk: Buffer) => {
-      const received = this.#pending === null ? chunk : Buffer.concat([this.#pending, chunk]);
-      const isComplete = responseLength(received) > 0;
-      this.#pending = isComplete ? null : received;
-      if (isComplete) this.#onResponse(received);
-    });
-  }
-
-  async ask(request: string): Promise<void> {
-    const sentAt = performance.now();
-    this.#socket.write(request);
-    const response = await new Promise<Buffer>((resolve) => {
-      this.#onResponse = resolve;
-    });
-    latencies.push(performance.now() - sentAt);
-    if (response.toString('latin1', 9, 12) === '200') return;
-    failed += 1;
-    firstFailure ??= response.toString('latin1', 0, 300);
-  }
-
-  close(): void {
-    this.#socket.end();
-  }
+async function ask(connection: Connection, request: string): Promise<void> {
+  const sentAt = performance.now();
+  const response = await connection.ask(request);
+  latencies.push(performance.now() - sentAt);
+  if (isSuccess(response)) return;
+  failed += 1;
+  firstFailure ??= response.toString('latin1', 0, 300);
 }
 
 async function runClient(): Promise<void> {
   const isKept = question.type === 'read' ? question.connection !== 'new' : question.type === 'ranges';
-  const kept = isKept ? new Connection(PROXY) : null;
+  const kept = isKept ? new Connection(port) : null;
   for (let host = nextHost(); host !== undefined; host = nextHost()) {
     for (const request of requestsOf(question, host)) {
-      const connection = kept ?? new Connection(question.type === 'crawl' ? sourceOf(host) : PROXY);
-      await connection.ask(request);
+      const connection = kept ?? new Connection(port, question.type === 'crawl' ? sourceOf(host) : PROXY);
+      await ask(connection, request);
       if (kept === null) connection.close();
     }
   }

@@ -1,0 +1,39 @@
+import { connect, type Socket } from 'node:net';
+import { responseLength } from '../programs/http-messages.mjs';
+
+/** The only address that the nodes of a benchmark trust as a proxy. */
+export const PROXY = '127.0.0.1';
+
+/** A connection of a load generator. It parses no more of a response than its length. */
+export class Connection {
+  readonly #socket: Socket;
+  #pending: Buffer | null = null;
+  #onResponse = (_response: Buffer): void => undefined;
+
+  constructor(port: number, localAddress = PROXY) {
+    // A bound socket could not reuse the ports of closed connections.
+    const source = localAddress === PROXY ? {} : { localAddress };
+    this.#socket = connect({ host: '127.0.0.1', port, ...source, noDelay: true });
+    this.#socket.on('data', (chunk: Buffer) => {
+      const received = this.#pending === null ? chunk : Buffer.concat([this.#pending, chunk]);
+      const isComplete = responseLength(received) > 0;
+      this.#pending = isComplete ? null : received;
+      if (isComplete) this.#onResponse(received);
+    });
+  }
+
+  ask(request: string): Promise<Buffer> {
+    this.#socket.write(request);
+    return new Promise((resolve) => {
+      this.#onResponse = resolve;
+    });
+  }
+
+  close(): void {
+    this.#socket.end();
+  }
+}
+
+export function isSuccess(response: Buffer): boolean {
+  return response.toString('latin1', 9, 12) === '200';
+}
