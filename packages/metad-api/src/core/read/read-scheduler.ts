@@ -93,9 +93,7 @@ export class ReadScheduler {
         .then((outcome) => (outcome.type === 'ok' ? outcome.value : refusal(outcome.problem)));
     };
     const readInTime = (isAdmitted: boolean): Answer | Promise<Answer> =>
-      isAdmitted && this.#clock.now() <= deadline
-        ? read()
-        : refusal(this.#longReads.refusal());
+      isAdmitted && this.#clock.now() <= deadline ? read() : refusal(this.#longReads.refusal());
     // While large reads are queued, most attempts fail. They must not keep the node from accepting connections.
     if (patience !== undefined && this.#longReads.hasBacklog && Number.isFinite(deadline))
       return this.#attempts.wait(requester, patience, this.#clock.now()).then(readInTime);

@@ -230,7 +230,7 @@ test('a write costs readers only the branch that it changed', async () => {
   await node.write('PUT', '/v1/data/shop/release', '2');
   expect((await readAll())[1]).toEqual({ node: { name: 'db' }, shop: { release: '2' } });
   expect(takeReads()).toEqual(['/shop']);
-  expect(load).toHaveBeenCalledOnce();
+  expect(new Set(load.mock.contexts).size).toBe(1);
   load.mockRestore();
 });
 

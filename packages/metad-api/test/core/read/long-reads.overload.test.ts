@@ -41,6 +41,7 @@ function slowNode(msPerValue: number, parts = {}) {
   // A spy would keep all pages in memory.
   views.leavesPage = function (this: unknown, ...args: unknown[]) {
     const page = readPage.apply(this, args);
+    if (args[0] !== 'data') return page;
     valuesRead += page.length;
     node.clock.advance(page.length * msPerValue);
     return page;
@@ -180,6 +181,35 @@ test('a burst of clients, one in each turn, makes the turns short, and the reads
   expect(busyTurns.length).toBeLessThan(25);
   // A step reads about 500 values, and so would each of the four attempts outside a burst.
   expect(Math.max(...busyTurns)).toBeLessThan(1500);
+});
+
+test('a queued read is refused at its deadline, although newer reads keep arriving', async () => {
+  const { node } = slowNode(0.1);
+  const gone = new AbortController();
+  const delays: Promise<number>[] = [];
+  let isOver = false;
+  const keepReading = async (n: number) => {
+    while (!isOver) await node.metadata('/self/many', { client: clientOf(n), signal: gone.signal });
+  };
+  const large = Array.from({ length: 30 }, (_, n) => keepReading(n));
+  while (node.apps.budgets().queue.used === 0) await nextTurn();
+  // Each turn brings more small reads than it can attempt.
+  for (const end = node.clock.now() + GIVE_UP_MS; node.clock.now() < end; node.clock.advance(20)) {
+    for (let n = 0; n < 3; n += 1) {
+      const start = node.clock.now();
+      const small = node.metadata(`/self/medium?pretty=true`, {
+        client: clientOf(30 + (delays.length % 90)),
+      });
+      delays.push(small.then(() => node.clock.now() - start));
+    }
+    await nextTurn();
+  }
+  isOver = true;
+  gone.abort();
+  await untilDone(node, large);
+  const longest = Math.max(...(await untilDone(node, delays)));
+  expect(longest).toBeGreaterThan(3000);
+  expect(longest).toBeLessThan(4500);
 });
 
 test('a stall of the node gets no read refused that has not waited for it', async () => {

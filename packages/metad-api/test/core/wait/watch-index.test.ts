@@ -55,7 +55,11 @@ test('an idle watch sees no change, and keeps its group until its entitlement ch
   const { group } = watch;
   expect(index.findIdle(queryOf('h1'))).toBeNull();
   index.pause(watch, 'idle');
-  expect([at('/a'), index.findIdle(queryOf('h2')), index.findIdle(queryOf('h1', '/a'))]).toEqual([[], null, null]);
+  expect([at('/a'), index.findIdle(queryOf('h2')), index.findIdle(queryOf('h1', '/a'))]).toEqual([
+    [],
+    null,
+    null,
+  ]);
   expect(index.findIdle(queryOf('h1'))).toBe(watch);
   index.start(watch, watch.entitlement);
   expect(watch.group).toBe(group);
