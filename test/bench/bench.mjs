@@ -29,6 +29,7 @@ import { measureGatewayLearners } from './suites/gateway-learners.ts';
 import { measureGateways } from './suites/gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureIdleGateways } from './suites/idle-gateways.ts';
+import { measureJoins } from './suites/join.ts';
 import { measureLargeValues } from './suites/large-values.ts';
 import { COMPARED_RELEASE, measureLastRelease } from './suites/last-release.ts';
 import { measureLearners } from './suites/learners.ts';
@@ -92,6 +93,7 @@ const SUITES = {
   memory: measureMemory,
   release: measureLastRelease,
   'boot-storm': measureBootStorm,
+  join: measureJoins,
   learners: measureLearners,
   failover: measureFailover,
   elections: measureElections,
@@ -165,6 +167,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
   release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release ${COMPARED_RELEASE}
   boot-storm  the CPU of three nodes while 10,000 guests boot, on the plain port and behind gateways, compared with release ${COMPARED_RELEASE}
+  join        time and CPU until one and ten new learners serve 100,000 hosts, or a small state with a long log, compared
+              with release ${COMPARED_RELEASE} and etcd (if it is on the PATH)
   learners    10, 50 and 100 invited learners that join three voters at once: join time, links, the leader's CPU,
               and the time until a write wakes a waiter on the last one; needs 16 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,

@@ -50,6 +50,7 @@ const TABLES = {
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],
   ...(whyNoPreviousRelease() === null && {
+    join: ['100 hosts', '10 learners at once', 'one host and'],
     release: ['peak RSS', 'CPU of a cached read', 'time of a backup'],
   }),
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],

@@ -1,4 +1,4 @@
-import type { NodeId } from './ids.ts';
+import type { LogIndex, NodeId } from './ids.ts';
 
 export interface RaftConfig {
   readonly id: NodeId;
@@ -46,6 +46,11 @@ export interface RaftConfig {
    * the term ends. Default: 1.
    */
   readonly readAttempts?: number;
+  /**
+   * Whether a peer that has the entries up to `last` would catch up faster from a snapshot than from the log. The leader
+   * asks when it resumes the replication to a peer. Default: a peer gets a snapshot only if its entries are compacted.
+   */
+  readonly prefersSnapshot?: (last: LogIndex) => boolean;
 }
 
 export const DEFAULT_RAFT_LIMITS: Omit<RaftConfig, 'id' | 'random'> = {

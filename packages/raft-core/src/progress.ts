@@ -50,6 +50,11 @@ export class Progress {
   /** The latest round of heartbeats that the peer has acknowledged. */
   answeredRound: Round = 0;
   flow: Flow = { type: 'probe', paused: false, hasSentEntries: false };
+  /**
+   * Whether a snapshot was attempted since the flow was last `replicate`. The peer then gets the log if possible, so
+   * that neither failed transfers nor a stream of writes can keep it waiting for one snapshot after another.
+   */
+  hasTriedSnapshot = false;
 
   /** Starts after the leader's last entry, assuming that the logs match (paper figure 2, nextIndex). */
   constructor(next: LogIndex) {
@@ -66,6 +71,7 @@ export class Progress {
 
   becomeReplicate(limits: InflightLimits): void {
     this.next = nextIndex(this.matched);
+    this.hasTriedSnapshot = false;
     this.flow = {
       type: 'replicate',
       inflight: new Inflight(limits),
@@ -76,6 +82,7 @@ export class Progress {
 
   becomeSnapshot(last: LogIndex): void {
     this.flow = { type: 'snapshot', last };
+    this.hasTriedSnapshot = true;
   }
 
   /** Records a new matched index. Returns false and changes nothing if it is not higher. */

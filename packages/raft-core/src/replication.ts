@@ -13,6 +13,7 @@ import type { RaftLog } from './log.ts';
 import { isVoter, members } from './membership.ts';
 import type { AppendEntriesResponse, AppendResult } from './message.ts';
 import { Progress } from './progress.ts';
+import { voteResult } from './quorum.ts';
 import { effectiveMembership, envelope, type LeaderState, type RaftState, sendEarly } from './state.ts';
 
 /** Appends an entry to the leader's own log. The next Ready hands it to the disk and to the peers. */
@@ -117,7 +118,7 @@ function sendAppend(
   const { flow, next } = progress;
   const isRepeatedProbe = flow.type === 'probe' && flow.hasSentEntries;
   const empty = next > log.last.index || isRepeatedProbe || (flow.type === 'replicate' && flow.inflight.full);
-  const { entries, bytes } = empty ? NO_ENTRIES : batchFrom(state, next, batches);
+  const { entries, bytes } = empty ? NO_ENTRIES : batchFor(state, leader, { node, progress }, batches);
   sendEarly(state, {
     from: config.id,
     to: node,
@@ -132,13 +133,37 @@ function sendAppend(
   progress.sent(entries.length, bytes);
 }
 
-function batchFrom({ log, config }: RaftState, from: LogIndex, batches: Map<LogIndex, Batch>): Batch {
-  const known = batches.get(from);
-  if (known !== undefined) return known;
-  const entries = log.slice({ from, to: nextIndex(log.last.index), maxBytes: config.maxAppendBytes });
-  const batch = { entries, bytes: entries.reduce((bytes, entry) => bytes + entryBytes(entry), 0) };
-  batches.set(from, batch);
+function batchFor(state: RaftState, leader: LeaderState, peer: Peer, batches: Map<LogIndex, Batch>): Batch {
+  const { flow, next } = peer.progress;
+  // The snapshot will replace whatever this probe carries. One entry is enough for the peer to notice a leader that has
+  // lost committed entries.
+  if (flow.type === 'probe' && prefersSnapshot(state, leader, peer)) return readBatch(state, next, next);
+  const batch = batches.get(next) ?? readBatch(state, next, state.log.last.index);
+  batches.set(next, batch);
   return batch;
+}
+
+function readBatch({ log, config }: RaftState, from: LogIndex, last: LogIndex): Batch {
+  const entries = log.slice({ from, to: nextIndex(last), maxBytes: config.maxAppendBytes });
+  return { entries, bytes: entries.reduce((bytes, entry) => bytes + entryBytes(entry), 0) };
+}
+
+/**
+ * Whether a peer gets a snapshot although the log has its next entry. A peer acknowledges nothing until its snapshot is
+ * installed, so a voter gets the log unless the other voters form a quorum.
+ */
+function prefersSnapshot(state: RaftState, leader: LeaderState, { node, progress }: Peer): boolean {
+  const { config } = state;
+  if (progress.hasTriedSnapshot || !config.prefersSnapshot?.(previousIndex(progress.next))) return false;
+  const membership = effectiveMembership(state);
+  const appends = (voter: NodeId): boolean => {
+    const peer = leader.peers.get(voter);
+    return peer?.flow.type === 'replicate' && peer.silentTicks < config.electionTimeoutTicks;
+  };
+  return (
+    !isVoter(membership, node) ||
+    voteResult(membership.configs, (voter) => voter === config.id || appends(voter)) === 'won'
+  );
 }
 
 /**
@@ -186,19 +211,23 @@ export function maybeMatchPeer(
   const progress = leader.peers.get(response.from);
   if (progress === undefined) return false;
   leader.appendsDue = true;
-  if (response.result.type === 'accepted') return maybeAccept(state, progress, response.result.matched);
+  if (response.result.type === 'accepted')
+    return maybeAccept(state, leader, { node: response.from, progress }, response.result.matched);
   backUp(state, progress, response.result);
   return false;
 }
 
-function maybeAccept(state: RaftState, progress: Progress, matched: LogIndex): boolean {
+function maybeAccept(state: RaftState, leader: LeaderState, peer: Peer, matched: LogIndex): boolean {
+  const { progress } = peer;
   assert(matched <= state.log.last.index, 'a peer acknowledged entries that the leader does not have');
   const moved = progress.maybeMatch(matched);
   const { flow } = progress;
-  const caughtUp = flow.type === 'snapshot' && progress.matched >= state.log.compacted.index;
+  // A late response to a repeated probe must not end the wait for a snapshot.
+  const caughtUp = flow.type === 'snapshot' && moved && progress.matched >= state.log.compacted.index;
   if (caughtUp || (flow.type === 'probe' && matched === progress.matched)) {
     const { maxInflightMessages, maxInflightBytes } = state.config;
-    progress.becomeReplicate({ maxMessages: maxInflightMessages, maxBytes: maxInflightBytes });
+    if (prefersSnapshot(state, leader, peer)) sendSnapshot(state, leader, peer);
+    else progress.becomeReplicate({ maxMessages: maxInflightMessages, maxBytes: maxInflightBytes });
   }
   return moved;
 }

@@ -88,3 +88,65 @@ describe('snapshots', () => {
     ).toThrow(LostCommitError);
   });
 });
+
+describe('a snapshot that is cheaper than the log', () => {
+  const LAST = 7;
+  const stateOf = (solo: Solo, peer: number) => solo.status.peers.get(nodeId(peer))?.state;
+
+  /** A leader of the voters 1 to 3 and the learner 4, which prefers a snapshot for more than two entries. */
+  function leader(): Solo {
+    const config = { prefersSnapshot: (last: number) => LAST - last > 2 };
+    const solo = new Solo({ terms: [1, 1, 1, 1, 1], committed: 6, learners: [4], config });
+    solo.lead();
+    return solo;
+  }
+
+  /** The peer reports that its log ends at `last`. Returns the leader's next append. */
+  function reject(solo: Solo, peer: number, last: number) {
+    const result = { type: 'rejected', rejected: logIndex(LAST - 1), hint: logIdAt(1, last) } as const;
+    return one(solo.respond(peer, result), 'appendEntries');
+  }
+
+  test('follows a probe with one entry, and a late response does not end the wait for it', () => {
+    const solo = leader();
+    solo.accept(2, LAST);
+    expect(reject(solo, 4, 1).entries).toHaveLength(1);
+    expect(solo.accept(4, 2)).toMatchObject([
+      { type: 'installSnapshot', snapshot: { last: { index: LAST } } },
+    ]);
+    expect(solo.accept(4, 1)).toEqual([]);
+    expect(stateOf(solo, 4)).toBe('snapshot');
+    solo.accept(4, LAST);
+    expect(stateOf(solo, 4)).toBe('replicate');
+  });
+
+  test('is not sent to a peer that is only a little behind', () => {
+    const solo = leader();
+    solo.accept(4, 5 + reject(solo, 4, 5).entries.length);
+    expect(stateOf(solo, 4)).toBe('replicate');
+  });
+
+  test('is tried once, and again only after the replication has worked', () => {
+    const solo = leader();
+    reject(solo, 4, 1);
+    solo.accept(4, 2);
+    solo.act((raft) => raft.reportSnapshot(nodeId(4), 'failed'));
+    expect(one(solo.contact(4, 0), 'appendEntries').entries.length).toBeGreaterThan(1);
+    solo.accept(4, 3);
+    expect(stateOf(solo, 4)).toBe('replicate');
+    solo.act((raft) => raft.reportUnreachable(nodeId(4)));
+    solo.contact(4, 0);
+    solo.accept(4, 4);
+    expect(stateOf(solo, 4)).toBe('snapshot');
+  });
+
+  test.for([
+    ['snapshot', true],
+    ['replicate', false],
+  ] as const)('leaves a voter in the state %s if a quorum works without it: %s', ([expected, hasQuorum]) => {
+    const solo = leader();
+    if (hasQuorum) solo.accept(2, LAST);
+    solo.accept(3, 1 + reject(solo, 3, 1).entries.length);
+    expect(stateOf(solo, 3)).toBe(expected);
+  });
+});

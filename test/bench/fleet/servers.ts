@@ -164,20 +164,23 @@ async function startEtcd(dir: string): Promise<Server | null> {
     ...['--listen-client-urls', url, '--advertise-client-urls', url],
   ]);
   await until(async () => (await statusOf(`${url}/health`)) === 200, { what: 'etcd' });
-  const putsOf = (path: string, values: Readonly<Record<string, string>>) =>
-    Object.entries(values).map(([key, value]) => ({
-      request_put: { key: btoa(`${path}/${key}`), value: btoa(value) },
-    }));
-  const put = (success: object[]) => send('POST', `${url}/v3/kv/txn`, { success });
-  await put(putsOf(SHARED_PATH, SHARED_VALUES));
   return {
     name: version.replace(' Version:', ''),
     port,
     child,
     question: { type: 'ranges' },
-    async register(hosts) {
-      for (const numbers of batchesOf(hosts, HOSTS_PER_TRANSACTION))
-        await put(numbers.flatMap((n) => putsOf(`/nodes/${nameOf(n)}`, hostOf(n).data)));
-    },
+    register: (hosts) => registerInEtcd(url, hosts),
   };
+}
+
+/** Stores each value of the hosts under a key of its own. The shared values come with host 0. */
+export async function registerInEtcd(url: string, hosts: Block): Promise<void> {
+  const putsOf = (path: string, values: Readonly<Record<string, string>>) =>
+    Object.entries(values).map(([key, value]) => ({
+      request_put: { key: btoa(`${path}/${key}`), value: btoa(value) },
+    }));
+  const put = (success: object[]) => send('POST', `${url}/v3/kv/txn`, { success });
+  if (hosts.from === 0) await put(putsOf(SHARED_PATH, SHARED_VALUES));
+  for (const numbers of batchesOf(hosts, HOSTS_PER_TRANSACTION))
+    await put(numbers.flatMap((n) => putsOf(`/nodes/${nameOf(n)}`, hostOf(n).data)));
 }

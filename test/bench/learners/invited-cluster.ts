@@ -59,7 +59,7 @@ export class InvitedCluster {
   /** Starts all learners at once, with one invitation. Resolves when the last is ready. */
   async join(count: number): Promise<void> {
     const file = join(this.#dir, 'invitation');
-    writeFileSync(file, await this.#invite(), { mode: 0o600 });
+    writeFileSync(file, await invite(await this.leader()), { mode: 0o600 });
     const ports: number[] = await reservePorts(2 * count);
     for (let n = 0; n < count; n += 1) {
       const [metadata = 0, manage = 0] = ports.slice(2 * n);
@@ -95,14 +95,15 @@ export class InvitedCluster {
   async stop(): Promise<void> {
     await Promise.all([...this.learners, ...this.voters].map(({ child }) => end(child, 'SIGKILL')));
   }
+}
 
-  async #invite(): Promise<string> {
-    const url = `${urlOf((await this.leader()).manage)}/v1/cluster/invitations`;
-    const response = await fetch(url, { method: 'POST', body: JSON.stringify({ uses: null }) });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`POST ${url}: ${response.status} ${text}`);
-    return JSON.parse(text).Ok.invitation;
-  }
+/** Creates an invitation for any number of learners. */
+export async function invite({ manage }: Pick<Member, 'manage'>): Promise<string> {
+  const url = `${urlOf(manage)}/v1/cluster/invitations`;
+  const response = await fetch(url, { method: 'POST', body: JSON.stringify({ uses: null }) });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`POST ${url}: ${response.status} ${text}`);
+  return JSON.parse(text).Ok.invitation;
 }
 
 /** The value of one series. A counter that has counted nothing may be missing. */

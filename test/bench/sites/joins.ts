@@ -17,7 +17,6 @@ const POLL_MS = 250;
 
 /** The data that a learner receives. Cases with the same state share a cluster. */
 interface State {
-  readonly isSnapshot: boolean;
   write(store: Store, leader: Node, scale: number): Promise<void>;
 }
 
@@ -28,11 +27,8 @@ const randomValues =
       await store.putRandom(leader, `random/${i}`, VALUE_BYTES);
   };
 
-const SNAPSHOT: State = { isSnapshot: true, write: randomValues(125 * MB) };
-/** As Base64, this stays below the default of `snapshot_log_bytes`. */
-const LOG: State = { isSnapshot: false, write: randomValues(45 * MB) };
+const SNAPSHOT: State = { write: randomValues(125 * MB) };
 const HOSTS: State = {
-  isSnapshot: true,
   write: (store, leader, scale) => store.register(leader, Math.ceil(100_000 * scale)),
 };
 
@@ -47,7 +43,6 @@ export const JOINS: Readonly<Record<string, Join>> = {
   'snapshot-20ms': { state: SNAPSHOT, megabits: 100, roundTripMs: 20 },
   'snapshot-100ms': { state: SNAPSHOT, megabits: 100, roundTripMs: 100 },
   'snapshot-300ms': { state: SNAPSHOT, megabits: 100, roundTripMs: 300 },
-  'log-300ms': { state: LOG, megabits: 100, roundTripMs: 300 },
   'hosts-100mbit': { state: HOSTS, megabits: 100, roundTripMs: 100 },
   'hosts-10mbit-writes': { state: HOSTS, megabits: 10, roundTripMs: 100, writesPerSecond: 100 },
 };
@@ -61,11 +56,11 @@ export async function measureJoins(names: string[], { dir, scale, seconds }: Sui
     if (state === SNAPSHOT) for (const [name, one] of cases) joins.push(await bareRow(name, one, scale));
     for (const store of stores()) {
       const folder = join(dir, `joins-${joins.length}`);
-      const flags = state.isSnapshot ? store.snapshotFlags : [];
+      const flags = store.snapshotFlags;
       await using cluster = await startSlowCluster(store.product, folder, { link: {} }, flags);
       await state.write(store, cluster.leader, scale);
       const leader = await untilSettled(cluster.nodes);
-      if (state.isSnapshot) for (const node of cluster.nodes) await store.compact(node);
+      for (const node of cluster.nodes) await store.compact(node);
       for (const [name, { megabits, roundTripMs, writesPerSecond = 0 }] of cases) {
         const title = `${name}, ${store.name}`;
         const run = async (): Promise<void> => {

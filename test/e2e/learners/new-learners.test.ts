@@ -35,7 +35,8 @@ const rounds = fc.record({
 });
 
 describe.for([
-  { by: 'log replay', seed: 1, flags: [], writes: 40, bytes: 150_000 },
+  // With much more data, a snapshot would be cheaper than the log.
+  { by: 'log replay', seed: 1, flags: [], writes: 40, bytes: 45_000 },
   {
     by: 'a snapshot',
     seed: 2,

@@ -40,6 +40,7 @@ export const NODE_EVENTS = [
   'log compacted',
   'snapshot installed',
   'snapshot resumed',
+  'snapshot instead of the log',
   'removal learned',
   // Calls
   'write done',

@@ -55,6 +55,11 @@ export class VirtualLog {
     return { entries, bytes: entries, fileBytes: entries };
   }
 
+  /** Each entry counts as one byte, as in `size`. */
+  payloadBytes(after: LogIndex, upTo: LogIndex): number {
+    return upTo - after;
+  }
+
   purge(): boolean {
     return false;
   }

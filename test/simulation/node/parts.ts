@@ -1,6 +1,6 @@
 import type { NodeIdentity } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import type { Message } from '@metad/raft-core';
+import type { LogIndex, Message, NodeId } from '@metad/raft-core';
 import { Admissions } from '../../../packages/cluster-api/src/invited-learners/admissions.ts';
 import { CallRouter } from '../../../packages/cluster-api/src/node/calls/call-router.ts';
 import { FeatureLevels } from '../../../packages/cluster-api/src/node/calls/feature-levels.ts';
@@ -18,6 +18,7 @@ import type { ConsensusMetrics } from '../../../packages/cluster-api/src/node/me
 import { DelayMeter } from '../../../packages/cluster-api/src/node/slowness/delay-meter.ts';
 import { SlownessWatch } from '../../../packages/cluster-api/src/node/slowness/slowness-watch.ts';
 import { SnapshotBuilds } from '../../../packages/cluster-api/src/node/snapshots/builds.ts';
+import { isSnapshotCheaper } from '../../../packages/cluster-api/src/node/snapshots/choice.ts';
 import { LogCompaction } from '../../../packages/cluster-api/src/node/snapshots/log-compaction.ts';
 import { SnapshotReceiving } from '../../../packages/cluster-api/src/node/snapshots/receiving.ts';
 import { SnapshotSender } from '../../../packages/cluster-api/src/node/snapshots/sender.ts';
@@ -89,11 +90,17 @@ export class Parts {
     this.transport = this.#createTransport();
     this.#diskWatch = this.#createDiskWatch();
     const meter = new DelayMeter(options.runtime);
-    const node = new Node({
+    const matched = (peer: NodeId) => node.status().peers.get(peer)?.matched;
+    const prefersSnapshot = (last: LogIndex): boolean => isSnapshotCheaper(last, shared);
+    const node: Node = new Node({
       ...this.#options,
-      raft: { ...profile.raft, id, instance, random: options.runtime.random },
+      raft: { ...profile.raft, id, instance, random: options.runtime.random, prefersSnapshot },
       transport: this.transport,
-      sendSnapshot: (message) => this.#sender.send(message),
+      sendSnapshot: (message) => {
+        if ((matched(message.to) ?? -1) >= options.store.log.compacted.index)
+          options.runtime.met('snapshot instead of the log');
+        this.#sender.send(message);
+      },
       patienceTicks: profile.patienceTicks,
       lastStateTicks: 0,
       maxInflightProposals: profile.maxOpenCalls,
@@ -130,6 +137,8 @@ export class Parts {
       confirm: () => this.dataChecks.confirm(),
       membership: () => node.status().membership.membership,
       compacted: () => options.store.log.compacted.index,
+      matched,
+      isOutdated: prefersSnapshot,
       report: (peer, result) => node.peerEvents.snapshot(peer, result),
     });
     this.#receiving = new SnapshotReceiving({

@@ -123,6 +123,17 @@ export function drawProfile(random: Random): NodeProfile {
   }
 }
 
+/** Keeps the log long, but makes a snapshot cheaper than a few entries. */
+export function withCheapSnapshots(profile: NodeProfile): NodeProfile {
+  const costs = { perSnapshot: 4, perEntry: 1, perPayloadByte: 1 };
+  const logEntries = Math.max(profile.compaction.logEntries, 30);
+  return {
+    ...profile,
+    compaction: { ...profile.compaction, logEntries },
+    snapshots: { ...profile.snapshots, costs },
+  };
+}
+
 function drawAnyProfile(random: Random): NodeProfile {
   const oneOf = (...values: [number, ...number[]]) => random.pick(values) ?? values[0];
   const voters = oneOf(1, 2, 3, 3, 3, 3, 4, 5);

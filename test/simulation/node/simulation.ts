@@ -12,7 +12,7 @@ import { Cluster } from './cluster.ts';
 import type { NodeEvent } from './events.ts';
 import { Nemesis } from './nemesis.ts';
 import { Operator } from './operator.ts';
-import { drawProfile, type NodeProfile } from './profile.ts';
+import { drawProfile, type NodeProfile, withCheapSnapshots } from './profile.ts';
 import { expectProgressOfMajority, expectRecovery } from './progress.ts';
 import { playScenario, SCENARIO_PROFILE, type Scenario } from './scenarios.ts';
 import { expectProgressDespiteSlowness } from './slow-drills.ts';
@@ -44,9 +44,15 @@ export async function simulate({
   trace = false,
 }: NodeSimulationOptions): Promise<NodeSimulationResult> {
   const random = new Random(seed);
+  const drawn = drawProfile(random);
+  const hasCheapSnapshots = scenario === undefined && seed % 8 === 7;
   const world = new World(
     random,
-    { ...drawProfile(random), ...(scenario && SCENARIO_PROFILE), ...profile },
+    {
+      ...(hasCheapSnapshots ? withCheapSnapshots(drawn) : drawn),
+      ...(scenario && SCENARIO_PROFILE),
+      ...profile,
+    },
     trace,
   );
   world.hasPriorities = scenario === undefined && seed % 8 === 0;

@@ -21,6 +21,7 @@ export interface VirtualStateOptions extends DiskOfProcess {
 /** The part of kv-store's `StateMachine` that a node uses. */
 export class VirtualState {
   readonly bytes = 1;
+  readonly usedBytes = 1;
   isClosed = false;
   beforeComparison: StateMachine['beforeComparison'] = null;
   readonly #options: VirtualStateOptions;

@@ -204,12 +204,17 @@ export function metadSettings({
 }
 
 /** The settings of the Raft core. One tick is one heartbeat interval. */
-export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): RaftConfig {
+export function raftConfig(
+  config: NodeConfig,
+  { instance }: NodeIdentity,
+  prefersSnapshot: Required<RaftConfig>['prefersSnapshot'],
+): RaftConfig {
   return {
     ...DEFAULT_RAFT_LIMITS,
     id: config.id,
     instance,
     ranksSuccessors: true,
+    prefersSnapshot,
     readAttempts: Math.ceil(config.limits.proposeTimeoutMs / config.electionTimeoutMs),
     heartbeatTicks: 1,
     electionTimeoutTicks: Math.round(config.electionTimeoutMs / config.heartbeatIntervalMs),

@@ -292,7 +292,7 @@ export class NodeParts {
     const node = new Node({
       runtime: SYSTEM_RUNTIME,
       store: this.store,
-      raft: raftConfig(config, this.self.current),
+      raft: raftConfig(config, this.self.current, (last) => this.snapshots.isCheaperThanLog(last)),
       transport: this.peerDisks.wrapTransport({
         setPeers: (...peers) => this.transport.setPeers(...peers),
         send: (messages) => this.transport.send(messages),

@@ -160,7 +160,7 @@ function configOf(words: readonly string[]): NodeConfig {
 }
 
 const raftOf = (config: NodeConfig): RaftConfig =>
-  raftConfig(config, { node: config.id, instance: 'one', cluster: 'a cluster' });
+  raftConfig(config, { node: config.id, instance: 'one', cluster: 'a cluster' }, () => false);
 
 const standard = configOf([]);
 

@@ -160,6 +160,7 @@ export interface LogStatements {
   /** 1 if the index has the same memberships as the table. Reads all entries after `after`. */
   readonly hasAllMemberships: Database.Statement<[{ after: number }], number>;
   readonly firstRows: Database.Statement<[upTo: number, limit: number], [idx: number, payloadBytes: number]>;
+  readonly payloadBytes: Database.Statement<[after: number, upTo: number], number>;
   readonly purge: Database.Statement<[upTo: number]>;
   readonly saveCompacted: Database.Statement<[...LogIdRow]>;
   readonly stateGeneration: Database.Statement<[], number>;
@@ -209,6 +210,11 @@ export function prepareLogStatements(db: Database.Database): LogStatements {
         'SELECT idx, length(payload) FROM entry WHERE idx <= ? ORDER BY idx LIMIT ?',
       )
       .raw(),
+    payloadBytes: db
+      .prepare<[after: number, upTo: number], number>(
+        'SELECT total(length(payload)) FROM entry WHERE idx > ? AND idx <= ?',
+      )
+      .pluck(),
     purge: db.prepare('DELETE FROM entry WHERE idx <= ?'),
     saveCompacted: db.prepare(
       'UPDATE hard_state SET compacted_term = ?, compacted_leader = ?, compacted_index = ?',

@@ -330,6 +330,14 @@ export class LogStore implements LogReader {
     });
   }
 
+  /**
+   * The size of the payloads of the entries after `after`, up to and including `upTo`. Visits each of these entries.
+   * @internal
+   */
+  payloadBytes(after: LogIndex, upTo: LogIndex): number {
+    return this.#error.run(() => this.#statements.payloadBytes.get(after, upTo) ?? 0);
+  }
+
   /** How far log.db can grow before it needs more disk space. */
   get room(): FileSpace {
     return this.#error.run(() => this.#size.room);

@@ -15,6 +15,13 @@ export type OpenSnapshot = Pick<SnapshotReader, 'manifest' | 'read' | 'close'>;
  */
 export type Confirm = () => Promise<readonly NodeId[]>;
 
+export interface SnapshotWish {
+  /** Whether a snapshot that ends at this entry is too old to be worth sending. Default: no snapshot is. */
+  readonly isOutdated?: ((last: LogIndex) => boolean) | undefined;
+  /** Whether the peer would rather get no snapshot than an unconfirmed one. */
+  readonly needsConfirmation?: boolean;
+}
+
 export interface SnapshotBuildsOptions {
   readonly runtime: Runtime;
   readonly store: Pick<Store, 'takeSnapshot'> & {
@@ -41,7 +48,7 @@ const MAX_ATTEMPTS = 4;
 export class SnapshotBuilds {
   readonly #options: SnapshotBuildsOptions;
   #building: Promise<SnapshotManifest> | null = null;
-  #renewing: Promise<void> | null = null;
+  #renewing: Promise<boolean> | null = null;
   #stopped = false;
 
   constructor(options: SnapshotBuildsOptions) {
@@ -72,11 +79,14 @@ export class SnapshotBuilds {
 
   /**
    * Like `open`, for a snapshot that another node will install. A snapshot is confirmed if a consistency check has
-   * shown that a quorum has the same rows. Unless the newest snapshot is confirmed and has the entry, this calls
-   * `confirm` and takes a new one. If no quorum confirms the rows, it opens an unconfirmed snapshot.
+   * shown that a quorum has the same rows. Unless the newest snapshot is confirmed, has the entry and is not outdated,
+   * this calls `confirm` and takes a new one. If no quorum confirms the rows, it opens an unconfirmed snapshot, or
+   * rejects if `needsConfirmation`.
    */
-  async openConfirmed(atLeast: LogIndex, confirm: Confirm): Promise<OpenSnapshot> {
-    if (this.#hasEntry(atLeast)) {
+  async openConfirmed(atLeast: LogIndex, confirm: Confirm, wish: SnapshotWish = {}): Promise<OpenSnapshot> {
+    const { newest } = this.#options.store.snapshots;
+    const last = newest?.last.index;
+    if (last !== undefined && last >= atLeast && this.#renewing === null && !wish.isOutdated?.(last)) {
       const reader = await this.open(atLeast);
       if (reader.manifest.confirmedBy.length > 0) return reader;
       await reader.close();
@@ -84,20 +94,18 @@ export class SnapshotBuilds {
     this.#renewing ??= this.#renew(confirm).finally(() => {
       this.#renewing = null;
     });
-    await this.#renewing;
+    if (!(await this.#renewing) && wish.needsConfirmation)
+      throw new Error('no quorum has confirmed the data of this node');
     return this.open(atLeast);
   }
 
-  async #renew(confirm: Confirm): Promise<void> {
+  /** Resolves to whether a confirmed snapshot was taken. */
+  async #renew(confirm: Confirm): Promise<boolean> {
     // A snapshot that is being taken has rows from before the consistency check.
     await Promise.allSettled([this.#building]);
     const confirmedBy = await confirm();
     if (confirmedBy.length > 0) await this.#build(confirmedBy);
-  }
-
-  #hasEntry(index: LogIndex): boolean {
-    const { newest } = this.#options.store.snapshots;
-    return newest !== null && newest.last.index >= index;
+    return confirmedBy.length > 0;
   }
 
   /** Called when a peer has refused a snapshot. The next `open` verifies it again. */

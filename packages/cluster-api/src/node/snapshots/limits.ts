@@ -33,6 +33,16 @@ export interface SnapshotLimits {
   readonly partialMs: number;
   /** Interval of the receiver's progress messages while it verifies the file. They keep the sender from giving up. */
   readonly progressMs: number;
+  /**
+   * Estimates for the choice between a snapshot and the log. The unit is the time that one byte of the state adds to a
+   * snapshot, from its consistency check to its installation. The other costs are those of starting a snapshot, and of
+   * applying log entries. `npm run bench -- join` measures both ways.
+   */
+  readonly costs: {
+    readonly perSnapshot: number;
+    readonly perEntry: number;
+    readonly perPayloadByte: number;
+  };
 }
 
 const KIB = 1024;
@@ -54,6 +64,7 @@ export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
   maxReceivedBytes: 64 * GIB,
   partialMs: 600_000,
   progressMs: 1_000,
+  costs: { perSnapshot: 32 * MIB, perEntry: 4 * KIB, perPayloadByte: 8 },
 };
 
 export function describeLackOfSpace(neededBytes: number, freeBytes: number): string {

@@ -13,9 +13,10 @@ import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
 import { reasonOf } from '../../process/reason.ts';
 import { pause, type Runtime } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
-import type { Confirm, OpenSnapshot, SnapshotBuilds } from './builds.ts';
+import type { Confirm, OpenSnapshot, SnapshotBuilds, SnapshotWish } from './builds.ts';
 import type { SnapshotLimits } from './limits.ts';
 import { RateLimit } from './rate-limit.ts';
+import { SharedChunks } from './shared-chunks.ts';
 import { SnapshotTransfer, type TransferOutcome } from './transfer.ts';
 
 export interface SnapshotSenderOptions {
@@ -27,6 +28,10 @@ export interface SnapshotSenderOptions {
   readonly membership: () => Membership;
   /** The last entry that was removed from the log. A snapshot must contain it. */
   readonly compacted: () => LogIndex;
+  /** The last entry that a peer is known to have. Default: no peer can continue with the log. */
+  readonly matched?: (peer: NodeId) => LogIndex | undefined;
+  /** Whether a node that installs a snapshot up to this entry would be better off with a new snapshot. */
+  readonly isOutdated?: SnapshotWish['isOutdated'];
   /** Called once for each peer that `send` was called for, with the result. */
   readonly report: (peer: NodeId, result: 'sent' | 'failed') => void;
   readonly limits: SnapshotLimits;
@@ -66,8 +71,8 @@ interface Task {
 
 /**
  * Sends snapshots to the peers that need one, to a few at the same time, and to voters first. A peer needs one when the
- * log no longer has its next entries. Voters and learners have separate limits, and a slow transfer gives its turn
- * away. An interrupted transfer continues where it stopped.
+ * log no longer has its next entries, or when applying them would take longer. Voters and learners have separate limits,
+ * and a slow transfer gives its turn away. An interrupted transfer continues where it stopped.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
@@ -83,6 +88,7 @@ export class SnapshotSender {
   readonly #active = new Set<Task>();
   /** See `endInvitedBefore`. */
   #oldestForInvited = logIndex(0);
+  #sharedChunks = new SharedChunks();
   #lastId = 0;
 
   constructor(options: SnapshotSenderOptions) {
@@ -185,6 +191,8 @@ export class SnapshotSender {
     const outcome = await this.#attempt(task);
     this.#active.delete(task);
     if (this.#stopping.signal.aborted) return;
+    // After a failure, the chunks may be damaged. After the last transfer, they would only take memory.
+    if (outcome.type !== 'sent' || this.#tasks.size === 1) this.#sharedChunks = new SharedChunks();
     metrics.snapshots.inc({ event: outcome.type === 'sent' ? 'sent' : 'notSent' });
     this.#startNext();
     if (outcome.type === 'sent') {
@@ -211,9 +219,10 @@ export class SnapshotSender {
     if (task.isInvited && this.#options.transport.snapshotChannel(task.message.to) === null)
       return { type: 'broken' };
     const compacted = this.#options.compacted();
+    const wish = this.#wishOf(task, compacted);
     task.needed = compacted;
     try {
-      const reader = await this.#open(task, compacted);
+      const reader = await this.#open(task, compacted, wish);
       try {
         task.needed = reader.manifest.meta.last.index;
         return await this.#transfer(task, reader);
@@ -226,13 +235,27 @@ export class SnapshotSender {
     }
   }
 
-  #open({ isInvited, repair }: Task, compacted: LogIndex): ReturnType<SnapshotBuilds['open']> {
+  #wishOf({ message, repair }: Task, compacted: LogIndex): SnapshotWish {
+    const { matched, isOutdated } = this.#options;
+    return {
+      // A snapshot that other transfers use or may resume is never replaced for its age, so that all of them share it.
+      isOutdated: this.needed === null ? isOutdated : undefined,
+      // An unconfirmed snapshot could spread damage, which the log cannot.
+      needsConfirmation: repair === undefined && (matched?.(message.to) ?? -1) >= compacted,
+    };
+  }
+
+  #open(
+    { isInvited, repair }: Task,
+    compacted: LogIndex,
+    wish: SnapshotWish,
+  ): ReturnType<SnapshotBuilds['open']> {
     const { builds } = this.#options;
     const atLeast = logIndex(
       Math.max(compacted, isInvited ? this.#oldestForInvited : 0, repair?.atLeast ?? 0),
     );
     const confirm = repair ? async () => repair.confirmedBy : this.#options.confirm;
-    return confirm ? builds.openConfirmed(atLeast, confirm) : builds.open(atLeast);
+    return confirm ? builds.openConfirmed(atLeast, confirm, wish) : builds.open(atLeast);
   }
 
   async #transfer(task: Task, reader: OpenSnapshot): Promise<TransferOutcome> {
@@ -249,6 +272,7 @@ export class SnapshotSender {
       channel,
       limits,
       rateLimit: this.#rateLimit,
+      sharedChunks: this.#sharedChunks,
       message: () => task.message,
       onSent: (count) => metrics.snapshotSentBytes.inc(count),
       signal: AbortSignal.any([this.#stopping.signal, task.abort.signal]),

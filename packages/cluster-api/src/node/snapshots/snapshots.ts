@@ -9,6 +9,7 @@ import type { Node } from '../consensus/node.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { type Confirm, SnapshotBuilds } from './builds.ts';
+import { isSnapshotCheaper } from './choice.ts';
 import { FileRewrites } from './file-rewrites.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogCompaction } from './log-compaction.ts';
@@ -35,6 +36,8 @@ export interface SnapshotsOptions {
 /** Takes, sends and receives the snapshots of a node, and keeps its log short. */
 export class Snapshots {
   readonly rewrites: FileRewrites;
+  /** See `RaftConfig.prefersSnapshot`. */
+  readonly isCheaperThanLog: (last: LogIndex) => boolean;
   readonly #options: SnapshotsOptions;
   readonly #builds: SnapshotBuilds;
   readonly #sender: SnapshotSender;
@@ -52,6 +55,7 @@ export class Snapshots {
     const status = () => node.status();
     const spareBytes = () => disk.check().spareBytes;
     const onEnd = () => this.#removeReplaced();
+    this.isCheaperThanLog = (last) => isSnapshotCheaper(last, { store, spareBytes, limits });
     this.#builds = new SnapshotBuilds({ runtime, store, spareBytes, logger, metrics, onEnd });
     this.#sender = new SnapshotSender({
       runtime,
@@ -60,6 +64,8 @@ export class Snapshots {
       transport,
       membership: () => status().membership.membership,
       compacted: () => store.log.compacted.index,
+      matched: (peer) => status().peers.get(peer)?.matched,
+      isOutdated: this.isCheaperThanLog,
       report: (peer, result) => node.peerEvents.snapshot(peer, result),
       bytesPerSecond: settings.bytesPerSecond,
       limits,

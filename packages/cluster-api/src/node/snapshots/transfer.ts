@@ -6,6 +6,7 @@ import { pause, type Runtime } from '../../process/runtime.ts';
 import { compressChunk, type WireChunk } from './compression.ts';
 import type { SnapshotLimits } from './limits.ts';
 import type { RateLimit } from './rate-limit.ts';
+import type { PreparedChunk, SharedChunks } from './shared-chunks.ts';
 
 export type TransferOutcome =
   /** The peer has received everything, and has passed the `InstallSnapshot` message to its Raft core. */
@@ -24,17 +25,12 @@ export interface TransferOptions {
   readonly channel: SnapshotChannel;
   readonly limits: SnapshotLimits;
   readonly rateLimit: RateLimit;
+  readonly sharedChunks: SharedChunks;
   /** Returns the newest message of the core, which the peer steps after it has received everything. */
   readonly message: () => InstallSnapshot;
   readonly onSent: (bytes: number) => void;
   /** Aborts the transfer. Its reason is a text. */
   readonly signal: AbortSignal;
-}
-
-interface PreparedChunk {
-  /** The size before compression. */
-  readonly fileBytes: number;
-  readonly wire: WireChunk;
 }
 
 /** Sends one snapshot over one connection: the offer, the chunks within a window, and the end. */
@@ -53,7 +49,10 @@ export class SnapshotTransfer {
 
   constructor(options: TransferOptions) {
     this.#options = options;
-    this.#chunks = new ReadAhead({ read: (offset, length) => this.#prepare(offset, length) }, options.limits);
+    const { reader, sharedChunks, limits } = options;
+    const read = (offset: number, length: number) =>
+      sharedChunks.get(reader.manifest.checksum, offset, () => this.#prepare(offset, length));
+    this.#chunks = new ReadAhead({ read }, limits);
     this.#closedOrAborted = AbortSignal.any([options.channel.closed, options.signal]);
   }
 

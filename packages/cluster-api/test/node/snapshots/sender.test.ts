@@ -12,6 +12,7 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { ConsensusMetrics } from '../../../src/node/metrics/consensus-metrics.ts';
+import type { SnapshotWish } from '../../../src/node/snapshots/builds.ts';
 import { DEFAULT_SNAPSHOT_LIMITS } from '../../../src/node/snapshots/limits.ts';
 import { SnapshotSender } from '../../../src/node/snapshots/sender.ts';
 import type { SnapshotChannel } from '../../../src/peers/transport.ts';
@@ -28,6 +29,8 @@ beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
 function leader({ bytesPerSecond = 0 } = {}) {
+  const wishes: SnapshotWish[] = [];
+  const reads: number[] = [];
   const chunks: { node: NodeId; end: number }[] = [];
   /** The peers in the order of their offers, each with the id of its transfer. */
   const offers = new Map<number, number>();
@@ -56,12 +59,16 @@ function leader({ bytesPerSecond = 0 } = {}) {
     membership,
     membershipLogId: ZERO_LOG_ID,
   });
-  const open = async (index: LogIndex) => {
+  const open = async (index: LogIndex, _confirm?: unknown, wish: SnapshotWish = {}) => {
+    wishes.push(wish);
     opened.push(index);
     const manifest = { meta: metaAt(index), bytes: 2 ** 30, checksum: '' };
     return {
       manifest,
-      read: async () => new Uint8Array(LIMITS.chunkBytes),
+      read: async (offset: number) => {
+        reads.push(offset);
+        return new Uint8Array(LIMITS.chunkBytes);
+      },
       close: async () => void closed.push(index),
     } as unknown as SnapshotReader;
   };
@@ -71,6 +78,9 @@ function leader({ bytesPerSecond = 0 } = {}) {
     transport: { snapshotChannel: (to) => channels.get(to) ?? null },
     membership: () => membership,
     compacted: () => logIndex(10),
+    confirm: async () => [],
+    matched: (peer) => logIndex(peer === 7 ? 10 : 9),
+    isOutdated: () => true,
     report: () => undefined,
     limits: LIMITS,
     bytesPerSecond,
@@ -100,8 +110,44 @@ function leader({ bytesPerSecond = 0 } = {}) {
       sender.receive({ type: 'progress', id, offset }, channels.get(nodeId(peer)) as SnapshotChannel);
     }
   };
-  return { chunks, confirmAll, sender, ask, finish, offered: () => [...offers.keys()], opened, closed };
+  return {
+    chunks,
+    confirmAll,
+    sender,
+    ask,
+    finish,
+    offered: () => [...offers.keys()],
+    opened,
+    closed,
+    wishes,
+    reads,
+  };
 }
+
+test('overlapping transfers read each chunk once', async () => {
+  const { ask, confirmAll, finish, chunks, reads } = leader();
+  const sendTo = async (...peers: number[]) => {
+    await ask(...peers);
+    confirmAll();
+    await vi.advanceTimersByTimeAsync(0);
+    await finish(...peers);
+  };
+  await sendTo(6, 7);
+  expect(new Set(chunks.map(({ node }) => node)).size).toBe(2);
+  expect(reads).toEqual([...new Set(reads)]);
+  await sendTo(8);
+  expect(reads.filter((offset) => offset === 0)).toHaveLength(2);
+});
+
+test('only the first of overlapping transfers may replace a snapshot, and only a peer without an alternative takes an unconfirmed one', async () => {
+  const { ask, finish, wishes } = leader();
+  await ask(6, 7, 8);
+  await finish(6, 7);
+  await finish(8);
+  await ask(9);
+  expect(wishes.map(({ isOutdated }) => isOutdated !== undefined)).toEqual([true, false, false, true]);
+  expect(wishes.map(({ needsConfirmation }) => needsConfirmation)).toEqual([false, true, false, false]);
+});
 
 test('voters wait for no learner, and learners for all voters', async () => {
   const { ask, finish, offered } = leader();

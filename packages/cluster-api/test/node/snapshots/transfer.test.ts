@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DEFAULT_SNAPSHOT_LIMITS as limits } from '../../../src/node/snapshots/limits.ts';
+import { SharedChunks } from '../../../src/node/snapshots/shared-chunks.ts';
 import { SnapshotTransfer } from '../../../src/node/snapshots/transfer.ts';
 import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 
@@ -10,6 +11,7 @@ test.for(['an erase', 'has not responded'])(
     onTestFinished(() => void vi.useRealTimers());
     const abort = new AbortController();
     const transfer = new SnapshotTransfer({
+      sharedChunks: new SharedChunks(),
       runtime: SYSTEM_RUNTIME,
       id: 1,
       reader: { manifest: { bytes: 2 ** 30 }, read: async () => new Uint8Array(1) },
