@@ -286,6 +286,32 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="MetadNearClientLimit"}', value: 2 }
+          - { labels: '{alertname="MetadNeedsLearner"}', value: 1 }
+
+  - name: busy nodes
+    interval: 1m
+    input_series:
+      # a serves many reads, and b many streams. c is busy with other work, and d has CPU time to spare.
+      - { series: 'process_cpu_seconds_total{job="metad", instance="a"}', values: "0+36x20" }
+      - { series: 'process_cpu_seconds_total{job="metad", instance="b"}', values: "0+36x20" }
+      - { series: 'process_cpu_seconds_total{job="metad", instance="c"}', values: "0+60x20" }
+      - { series: 'process_cpu_seconds_total{job="metad", instance="d"}', values: "0+24x20" }
+      - {
+          series: 'metad_http_requests_total{job="metad", instance="a", app="metadata"}',
+          values: "0+9000x20",
+        }
+      - { series: 'metad_waiters{job="metad", instance="b"}', values: "500x20" }
+      - { series: 'metad_http_requests_total{job="metad", instance="c", app="manage"}', values: "0+9000x20" }
+      - {
+          series: 'metad_http_requests_total{job="metad", instance="d", app="metadata"}',
+          values: "0+9000x20",
+        }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadNeedsLearner", instance="a"}', value: 1 }
+          - { labels: '{alertname="MetadNeedsLearner", instance="b"}', value: 1 }
 
   - name: slow writes
     interval: 1m

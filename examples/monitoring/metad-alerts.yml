@@ -278,6 +278,21 @@ groups:
           action: The dashboard shows the status codes. For 429 and 503, find the client that exceeds the limits, or add nodes.
           page: docs/operations/limits.md#clients
 
+      - alert: MetadNeedsLearner
+        # With fewer than 100 reads per second and waiting clients, the CPU time goes to work that a learner cannot take over.
+        expr: >-
+          metad_waiters > metad_waiters_limit / 2
+          or rate(process_cpu_seconds_total[2m]) > 0.5 and on (job, instance) (
+            sum by (job, instance) (rate(metad_http_requests_total{app="metadata"}[2m])) >= 100
+            or metad_waiters >= 100
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Guests use more than half a core of {{ $labels.instance }}, or more than half of its limit on watches"
+          action: Add a learner, and send guests to it. metadctl status shows the load of each node.
+          page: docs/operations/sizing.md#cores
+
       - alert: MetadNearClientLimit
         expr: >-
           metad_waiters / metad_waiters_limit > 0.8
