@@ -394,6 +394,31 @@ components:
           items:
             type: string
           description: The kinds of requests, read or write, that the node has refused because of overload in the last 30 s
+        load:
+          type: object
+          properties:
+            cpu_percent:
+              type: integer
+              minimum: 0
+              description: The CPU use of the node's process in the last 10 s. One core is 100
+            reads_per_second:
+              type: integer
+              minimum: 0
+              description: The metadata requests that the node has completed in the last 10 s
+            waiters:
+              type: integer
+              minimum: 0
+              description: The open long polls and streams
+            max_waiters:
+              type: integer
+              minimum: 0
+              description: The limit for open long polls and streams
+          required:
+            - cpu_percent
+            - reads_per_second
+            - waiters
+            - max_waiters
+          description: How busy the node is
         dropped_log_lines:
           type: integer
           minimum: 0
@@ -873,6 +898,7 @@ components:
         - clock_skew_ms
         - stuck_threads
         - overloaded
+        - load
         - dropped_log_lines
         - config_invalid
         - exposures

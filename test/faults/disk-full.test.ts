@@ -84,7 +84,10 @@ describe('nodes with disks filled by data', skipFor(missing), () => {
     const { text } = await cluster.manage(1, 'GET', '/metrics');
     expect(text).toMatch(/^metad_disk_short 1$/m);
     const { code, output } = await metadctl('status', ...cluster.endpoints(1));
-    expect([code, output]).toEqual([0, expect.stringMatching(/ MiB +(\d+ ms|-) +disk nearly full$/m)]);
+    expect([code, output]).toEqual([
+      0,
+      expect.stringMatching(/ MiB +(\d+ ms|-) +\d+% +\d+ +\d+ +disk nearly full$/m),
+    ]);
     expect(output).not.toContain('can lose');
   });
 

@@ -104,7 +104,7 @@ test('two commands make a learner behind a firewall, in a cluster with certifica
     'without the firewall: 1 1 1',
   ]);
   expect(log.match(/^status: .*/gm)?.join('\n')).toMatch(
-    /^status: \d{2,} .* learner +\d+ +\d+ +\d+ +\d+ +\d+\.\d+\.\d+\S* +[\d.]+ ?\w+ +(\d+ ms|-)$/m,
+    /^status: \d{2,} .* learner +\d+ +\d+ +\d+ +\d+ +\d+\.\d+\.\d+\S* +[\d.]+ ?\w+ +(\d+ ms|-) +\d+% +\d+ +\d+$/m,
   );
 });
 

@@ -805,3 +805,25 @@ test('the metadctl cluster commands do not wait for slow nodes to recover', () =
   );
   expect(IDS.filter((id) => isHealthy(view, id))).toEqual(IDS);
 });
+
+test('status shows the load of the nodes that report it, and says when to add a learner', () => {
+  const tableWith = (load: object) => {
+    const reports = {
+      2: { load: { cpu_percent: 3, reads_per_second: 0, waiters: 5, max_waiters: 1000, ...load } },
+    };
+    const [first, ...others] = IDS.map((id) => statusOf(id, { reports }));
+    return formatStatus(viewOf(first as never, others), {
+      output: 'table',
+      showsAll: false,
+      isWorking: true,
+    });
+  };
+  const advice = 'the load is high on node 2; if that lasts for several minutes, add a learner';
+  const busy = tableWith({ cpu_percent: 51, reads_per_second: 4000 });
+  expect(busy).toMatch(/CPU +READS\/S +WAITING\n1 .* - +- +-\n2 .* 51% +4000 +5\n/);
+  expect(busy).toContain(advice);
+  expect(tableWith({ waiters: 501 })).toContain(advice);
+  expect(tableWith({ cpu_percent: 50, reads_per_second: 4000, waiters: 500 })).not.toContain(advice);
+  // A consistency check or an import, for example.
+  expect(tableWith({ cpu_percent: 100 })).not.toContain(advice);
+});

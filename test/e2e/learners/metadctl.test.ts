@@ -1,12 +1,19 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, findObstacle } from '../../harness/example-proxy.ts';
+import { json, send } from '../../harness/http.ts';
 import { metadctl, type Ran } from '../../harness/metadctl.ts';
-import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
+import { METADCTL, ScriptProcess, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { skipFor } from '../../runner/skips.ts';
 
 // metadctl and invited learners, with one voter. The tests build on each other.
 
 const [BY_HAND, STAYS, GOES] = [2, 11, 12];
+const PROXIES = join(import.meta.dirname, '../../../examples/proxies');
 
 const cluster = useCluster();
 const status = () => cluster.client([1]).cluster.status();
@@ -80,6 +87,43 @@ test('learners join with the value of invite', async () => {
   );
 });
 
+test('an invited learner does not claim to wait for an operator, and reports its load', async () => {
+  expect(cluster.process(STAYS).log).not.toContain('waits to be added');
+  const leaving = new AbortController();
+  const waiting = send({
+    port: cluster.node(STAYS).ports.metadata,
+    path: '/?wait=true',
+    signal: leaving.signal,
+  });
+  const row = new RegExp(`^${cluster.idOf(STAYS)} .* \\d+% +[1-9]\\d* +1$`, 'm');
+  await waitUntil(async () => {
+    for (let n = 0; n < 10; n += 1) await send({ port: cluster.node(STAYS).ports.metadata, path: '/' });
+    return row.test(await ok('status'));
+  }, 'the reads and the long poll');
+  leaving.abort();
+  await expect(waiting).rejects.toThrow('aborted');
+});
+
+test('update-learners.sh lists the learners for HAProxy', skipFor(findObstacle(EXAMPLES[1])), async () => {
+  const folder = cluster.scratch('haproxy');
+  const [config, reloads] = [join(folder, 'haproxy.cfg'), join(folder, 'reloads')];
+  const example = readFileSync(join(PROXIES, 'haproxy.cfg'), 'utf8');
+  const below = (line: string) => example.replaceAll('# learners: 8080\n', `$&  server ${line}\n`);
+  writeFileSync(config, below('learner-7 127.0.0.7:8080'));
+  const update = (command: string, ...reload: string[]) => {
+    writeFileSync(join(folder, 'metadctl'), `#!/bin/sh\n${command}`, { mode: 0o755 });
+    const env = { ...testEnvironment({}), PATH: `${folder}:${process.env.PATH}` };
+    return spawnSync(join(PROXIES, 'update-learners.sh'), [config, ...reload], { env }).status;
+  };
+  const real = `exec "${process.execPath}" "${METADCTL}" "$@" ${cluster.endpoints(1).join(' ')}`;
+  const reload = ['sh', '-c', `echo reloaded >>"${reloads}"`];
+  expect(update('exit 1', ...reload)).toBe(1);
+  expect(readFileSync(config, 'utf8')).toContain('learner-7 ');
+  expect([update(real, 'false'), update(real, ...reload), update(real, ...reload)]).toEqual([1, 0, 0]);
+  expect(readFileSync(config, 'utf8')).toBe(below(`learner-${cluster.idOf(STAYS)} 127.0.0.1:8080`));
+  expect(readFileSync(reloads, 'utf8')).toBe('reloaded\n');
+});
+
 test('an invited learner is not promoted, replaced or moved', async () => {
   const id = cluster.idOf(STAYS);
   for (const [line, reason] of [
@@ -106,6 +150,16 @@ test('status --wait waits for an invited learner that restarts', async () => {
   await cluster.start(STAYS);
   expect((await waiting.exited).code).toBe(0);
   expect(waiting.log).toMatch(new RegExp(`^${id} (?!.*absent)`, 'm'));
+});
+
+test('a learner that has missed many writes gets a snapshot, although the log still has them', async () => {
+  await cluster.stop(STAYS);
+  const raw = async () => json(await cluster.manage(1, 'GET', '/v1/cluster/status'));
+  const { purged: before } = Object(await raw()).Ok;
+  for (let n = 0; n < 8; n += 1) await cluster.write(1, 'large', String(n).repeat(1_000_000));
+  await cluster.start(STAYS);
+  await waitUntil(() => cluster.process(STAYS).log.includes('installed a snapshot'), 'a snapshot');
+  expect(await raw()).toMatchObject({ Ok: { purged: before } });
 });
 
 test('an absent learner is a warning, also for a learner that was added by hand', async () => {

@@ -19,6 +19,7 @@ import {
   summarizeInvited,
 } from '../../../operator-shared/src/invited-learner-checks.ts';
 import { backupPlacesOf, lastBackupOf } from '../../../operator-shared/src/last-backup.ts';
+import { formatLoad, isBusy } from '../../../operator-shared/src/load.ts';
 import { formatRoundTrip } from '../../../operator-shared/src/round-trips.ts';
 import { slowNoteOf } from '../../../operator-shared/src/slow-nodes.ts';
 import { formatBytes, formatSpan, plural, printable } from '../../../operator-shared/src/text.ts';
@@ -34,6 +35,19 @@ import { Topology, toneOf } from './topology.tsx';
 import { useClusterView } from './use-cluster-view.ts';
 
 const REFRESH_MS = 2000;
+
+/** The columns that need a member's own status. */
+const STATUS_HEADS = [
+  'Links',
+  'Lag',
+  'Round trip',
+  'CPU',
+  'Reads/s',
+  'Waiting',
+  'Version',
+  'Free disk',
+  'Release',
+];
 
 /**
  * The page Cluster: the leader, the members with their links, health, charts and invitations, as one node sees them.
@@ -119,14 +133,11 @@ function Overview({
 /** The table of members. Of many invited learners, it first shows only those that need attention. */
 function Members({ view }: { readonly view: ClusterView }) {
   const [showsAll, setShowsAll] = useState(false);
-  const chosen = chooseRows(view, (learner) => isUnwell(learner, view));
+  const chosen = chooseRows(view, (learner) => isUnwell(learner, view) || isBusy(learner));
   const members = [...view.members, ...(showsAll ? view.invited : chosen)];
   return (
     <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
-      <Table
-        label="All members"
-        heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Round trip', 'Version', 'Free disk', 'Release']}
-      >
+      <Table label="All members" heads={['Node', 'Role', 'Address', ...STATUS_HEADS]}>
         {members.map((member) => (
           <MemberRow key={member.id} member={member} view={view} />
         ))}
@@ -228,6 +239,7 @@ function comparisonTile(view: ClusterView): string[] {
 function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
   const { id, role, address, status, lag } = member;
   const links = Object.values(status?.links ?? {});
+  const [cpu, reads, waiting] = formatLoad(member) ?? ['–', '–', '–'];
   const slowNote = slowNoteOf(member);
   const missingStatus = isInvited(member) ? describeMissingStatus(member, view) : null;
   return (
@@ -241,6 +253,12 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
             <Badge tone="warn">{slowNote}</Badge>
           </>
         )}
+        {isBusy(member) && (
+          <>
+            {' '}
+            <Badge tone="warn">high load</Badge>
+          </>
+        )}
         {member.damage !== null && (
           <>
             {' '}
@@ -252,11 +270,11 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
         <Text of={address} />
       </td>
       {missingStatus !== null ? (
-        <td colSpan={6} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
+        <td colSpan={STATUS_HEADS.length} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
           {printable(missingStatus)}
         </td>
       ) : status === null ? (
-        <td colSpan={6} class="bad">
+        <td colSpan={STATUS_HEADS.length} class="bad">
           {member.isConnected ? 'connected, but does not respond' : 'not connected'}
         </td>
       ) : (
@@ -266,6 +284,9 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
             {lag?.toLocaleString('en') ?? '–'}
           </td>
           <td>{formatRoundTrip(member, view) ?? '–'}</td>
+          <td>{cpu}</td>
+          <td>{reads}</td>
+          <td>{waiting}</td>
           <td>{status.version ?? '–'}</td>
           <td class={status.disk_short ? 'bad' : ''}>
             {status.disk_free_bytes === null ? '–' : formatBytes(status.disk_free_bytes)}

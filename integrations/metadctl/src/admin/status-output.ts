@@ -23,6 +23,7 @@ import {
   describePlace,
   lastBackupOf,
 } from '../../../operator-shared/src/last-backup.ts';
+import { formatLoad, isBusy } from '../../../operator-shared/src/load.ts';
 import { awaitsSnapshot, isServing } from '../../../operator-shared/src/member-checks.ts';
 import { formatRoundTrip, roundTripOf } from '../../../operator-shared/src/round-trips.ts';
 import { slowNoteOf, slownessOf } from '../../../operator-shared/src/slow-nodes.ts';
@@ -49,6 +50,9 @@ const HEADINGS = [
   'RELEASE',
   'FREE',
   'RTT',
+  'CPU',
+  'READS/S',
+  'WAITING',
   '',
 ];
 
@@ -81,10 +85,13 @@ function tableOf(
 ): string {
   const { members, invited, isChanging } = view;
   const isErasing = ({ status }: Member) => status !== null && status.cleared_version < lastEraseVersion;
-  const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));
+  const shown = showsAll
+    ? invited
+    : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one) || isBusy(one));
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
   const slow = members.filter((member) => slownessOf(member) !== null);
+  const busy = [...members, ...invited].filter(isBusy);
   const late = view.members.filter(
     ({ isVoter, obstacle }) => isVoter && (obstacle === 'snapshot' || obstacle === 'behind'),
   );
@@ -98,6 +105,9 @@ function tableOf(
       : []),
     ...(slow.length > 0
       ? [`requests that depend on ${listNodes(slow)} are delayed; metadctl check health shows what to do`]
+      : []),
+    ...(busy.length > 0
+      ? [`the load is high on ${listNodes(busy)}; if that lasts for several minutes, add a learner`]
       : []),
     ...findRestoreFindings(view).map(({ fault }) => `${fault} with metadctl confirm-restore`),
     ...passedOver,
@@ -138,6 +148,7 @@ function documentOf(member: Member, view: ClusterView, lastEraseVersion: number)
     stale: status && isStale,
     slow: slownessOf(member),
     delays_ms: status?.delays_ms ?? null,
+    load: status?.load ?? null,
     damage: member.damage,
     last_repair: status?.last_repair ?? null,
     feature_level: status?.feature_level ?? null,
@@ -176,10 +187,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       '-',
       '-',
       String((isInvited(member) ? lag : null) ?? '-'),
-      '-',
-      '-',
-      '-',
-      '-',
+      ...HEADINGS.slice(HEADINGS.indexOf('LEVEL'), -1).map(() => '-'),
       absence ?? '',
     ];
   const slowNote = slowNoteOf(member);
@@ -193,6 +201,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
     status.release,
     formatBytes(status.disk_free_bytes),
     formatRoundTrip(member, view) ?? '-',
+    ...(formatLoad(member) ?? ['-', '-', '-']),
     [
       ...(member.isVoter && status.leader_priority ? [`priority ${status.leader_priority}`] : []),
       ...(absence === null ? [] : [absence]),

@@ -5,6 +5,7 @@ import {
   isStatusHidden,
   isStuck,
   listNodes,
+  type Member,
   toleranceAmong,
   viewOf,
 } from '../../../operator-shared/src/cluster-view.ts';
@@ -175,15 +176,25 @@ async function watchStatus(session: ManageSession, format: (view: EndpointsView)
   for (let last = ''; ;) {
     try {
       const view = withHiddenStatuses(await readEndpoints(session));
-      const text = [format(view), findProblem(view) ?? []].flat().join('\n');
-      if (text !== last) print(`${clear}${text}`);
-      last = text;
+      const textOf = (shown: EndpointsView) => [format(shown), findProblem(view) ?? []].flat().join('\n');
+      // The load changes all the time, so it is a reason to print only if the output replaces the last one.
+      const compared = textOf(clear === '' ? withoutLoad(view) : view);
+      if (compared !== last) print(`${clear}${textOf(view)}`);
+      last = compared;
       await setTimeout(WATCH_MS, undefined, { signal });
     } catch (error) {
       if (signal.aborted) return;
       throw error;
     }
   }
+}
+
+function withoutLoad(view: EndpointsView): EndpointsView {
+  const strip = <One extends Member>(one: One): One => ({
+    ...one,
+    status: one.status && { ...one.status, load: undefined },
+  });
+  return { ...view, members: view.members.map(strip), invited: view.invited.map(strip) };
 }
 
 /** Returns why the queried node can't speak for a working cluster, or null. */

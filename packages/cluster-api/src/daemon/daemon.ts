@@ -69,6 +69,8 @@ export class Daemon {
   readonly #credentials: ClusterCredentials;
   readonly #parts: NodeParts;
   readonly #ports: NodePorts;
+  /** `#start` sets it, before anybody gets the daemon from `start`. */
+  #bound!: BoundPorts;
   #stopped: Promise<void> | undefined;
 
   /**
@@ -140,7 +142,7 @@ export class Daemon {
 
   /** The port numbers in use. They differ from the settings where a setting has port 0. */
   get ports(): BoundPorts {
-    return this.#ports.bound;
+    return this.#bound;
   }
 
   /** Resolves to true once the node has caught up and serves, or to false if it stops before that. */
@@ -173,6 +175,7 @@ export class Daemon {
     const parts = this.#parts;
     const { tasks, store, reserve, node, clusterApi, transport } = parts;
     const { spareBytes, reserveBytes } = reserve.space;
+    const isRestart = node.version > 0;
     store.log.flagAsInUse();
     store.reserveLog(spareBytes - reserveBytes);
     if (parts.ownMembership === null) parts.place.start();
@@ -200,7 +203,8 @@ export class Daemon {
       handle: clusterApi.handle,
       handlePeer: (...upgrade) => transport.handleUpgrade(...upgrade),
     });
-    await this.#serveHttp().catch((error: unknown) => {
+    this.#bound = await this.#ports.bound;
+    await this.#serveHttp(isRestart).catch((error: unknown) => {
       throw blamingState(error, store, this.#config);
     });
     parts.self.start();
@@ -216,13 +220,14 @@ export class Daemon {
     if (!node.isStopped) await clusterApi.load();
   }
 
-  #serveHttp(): Promise<void> {
+  #serveHttp(isRestart: boolean): Promise<void> {
     const { node, store, transport, router, metrics, snapshots, reserve, clusterApi, clocks } = this.#parts;
     const { dataChecks } = this.#parts;
     const config = this.#config;
     return this.#ports.http.serve({
       node,
       stateFile: store.stateFile,
+      isRestart,
       cluster: () => this.#parts.self.current.cluster,
       hasAppliedLog: () => store.state.applied.index >= store.log.lastLog.index,
       router,
@@ -338,7 +343,7 @@ function createParts(
     readonly damage: string | null;
     readonly isDiskFull: boolean;
   },
-  { bound, http }: NodePorts,
+  { clusterPort, http }: NodePorts,
 ): NodeParts {
   const { config, damage, isDiskFull, logger } = options;
   const store = Store.open(config.dataDir, {
@@ -351,11 +356,12 @@ function createParts(
     logger.warn(
       'starting on a full disk, so other programs, such as sqlite3, cannot read the state database until you free up space and restart this node',
     );
-  const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
+  const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: clusterPort });
   try {
     // With `lasting: false`, the next start tries this state again. The cause may be a bug that an upgrade fixes.
     if (damage !== null) store.setStateAside(damage, { lasting: false });
-    return new NodeParts({ ...options, store, advertise, memberCalls: http.memberCalls });
+    const { memberCalls, loadMeter } = http;
+    return new NodeParts({ ...options, store, advertise, memberCalls, loadMeter });
   } catch (error) {
     const blamed = blamingState(error, store, config);
     store.close();

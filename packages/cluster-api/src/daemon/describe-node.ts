@@ -84,7 +84,7 @@ function planOf(config: NodeConfig): string {
   const advertise = config.advertiseCluster ?? localAddress(config.listenCluster);
   const isRemembered = savedIdentity !== null || waitsToBeAdded(start);
   const founders = foundingMembers(identity, config, { isRemembered, advertise });
-  const plan = describeStart(identity, founders !== null);
+  const plan = describeStart(identity, start, founders !== null);
   if (identity.cluster !== null) return `${plan}, ${identity.cluster}`;
   if (founders !== null) return `${plan}; ${foundingText(founders, identity, config)}`;
   return start.type === 'join' ? `${plan}; it sends a join request to ${start.members.join(' and ')}` : plan;

@@ -2,7 +2,7 @@ import { StateDatabase, type Store } from '@metad/kv-store';
 import { LostCommitError, logIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { Backups } from '../api/routes/backups.ts';
-import { ClusterApi } from '../api/routes/cluster-api.ts';
+import { ClusterApi, type ClusterApiParts } from '../api/routes/cluster-api.ts';
 import { type NodeConfig, raftConfig } from '../config/node-config.ts';
 import { entryBytesLimit, MAX_FRAME_BYTES } from '../config/wire-limits.ts';
 import type { KeyPair } from '../invitations/key-pair.ts';
@@ -56,7 +56,7 @@ const IDENTIFY_TIMEOUT_MS = 3_000;
 const MEMBERSHIP_TIMEOUT_MS = 30_000;
 const DEFAULT_COMPARE_INTERVAL_MS = 6 * 60 * 60_000;
 
-export interface NodePartsOptions {
+export interface NodePartsOptions extends Pick<ClusterApiParts, 'loadMeter'> {
   readonly config: NodeConfig;
   readonly logger: Logger;
   /** The caller closes it, even if the constructor throws. */

@@ -1,4 +1,7 @@
+import { once } from 'node:events';
 import type { RequestListener } from 'node:http';
+import { createServer } from 'node:net';
+import { markHandled } from '@metad/kv-store/internal';
 import { Connections } from '../api/ports/connections.ts';
 import { listen } from '../api/ports/listener.ts';
 import { answerStarting } from '../api/ports/refusals.ts';
@@ -22,18 +25,24 @@ export interface BoundPorts extends HttpPorts {
 }
 
 /**
- * The three ports of a node. They open before anything is written to disk: a start that fails because a port is in use
- * must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses
+ * The three ports of a node. They are tested before anything is written to disk: a start that fails because a port is in
+ * use must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses
  * connections, and the other two respond with 503 "starting".
  */
 export class NodePorts {
   readonly http: HttpThreadHandle;
-  readonly bound: BoundPorts;
+  /** 0 on an invited learner, which has no cluster port. */
+  readonly clusterPort: number;
+  /** Resolves when the HTTP thread has opened its ports. Rejects with a ListenError if one was taken in the meantime. */
+  readonly bound: Promise<BoundPorts>;
   readonly connections: Connections;
   readonly #cluster: ServerPort | null;
   #handlers: ClusterHandlers | null = null;
 
-  /** Rejects with a ListenError when a port can't be opened; then the others are closed again. */
+  /**
+   * Rejects with a ListenError when a port can't be opened; then the others are closed again. Does not wait for the HTTP
+   * thread if its ports are free, so that the node opens its data and finds a leader while that thread loads its code.
+   */
   static async open(
     config: NodeConfig,
     credentials: ClusterCredentials,
@@ -57,27 +66,24 @@ export class NodePorts {
               take: (request, socket, head) => handlers()?.handlePeer(request, socket, head),
             },
           });
-    const http = new HttpThreadHandle({ config, onFault });
+    const areFree = await areHttpPortsFree(config);
+    ports = new NodePorts(cluster, new HttpThreadHandle({ config, onFault }), connections);
     try {
-      const { metadata, manage } = await http.listening();
-      ports = new NodePorts(cluster, http, connections, { metadata, manage, cluster: cluster?.number ?? 0 });
+      // The HTTP thread explains why it cannot open a port.
+      if (!areFree) await ports.bound;
       return ports;
     } catch (error) {
-      await Promise.all([http.stop(), cluster?.close(0)]);
+      await ports.close();
       throw error;
     }
   }
 
-  private constructor(
-    cluster: ServerPort | null,
-    http: HttpThreadHandle,
-    connections: Connections,
-    bound: BoundPorts,
-  ) {
+  private constructor(cluster: ServerPort | null, http: HttpThreadHandle, connections: Connections) {
     this.#cluster = cluster;
     this.http = http;
     this.connections = connections;
-    this.bound = bound;
+    this.clusterPort = cluster?.number ?? 0;
+    this.bound = markHandled(http.listening().then((ports) => ({ ...ports, cluster: this.clusterPort })));
   }
 
   /** Applies the settings that can change while the node runs: certificates, tokens and the log level. */
@@ -96,7 +102,6 @@ export class NodePorts {
     this.#cluster?.drain();
   }
 
-  /** Closes all ports at the same time. */
   /** Closes all ports after a failed start. */
   async close(): Promise<void> {
     await Promise.all([this.http.stop(), this.closeCluster(0)]);
@@ -106,4 +111,14 @@ export class NodePorts {
   async closeCluster(graceMs: number): Promise<void> {
     await this.#cluster?.close(graceMs);
   }
+}
+
+async function areHttpPortsFree({ listen, listenManage, networkListen = [] }: NodeConfig): Promise<boolean> {
+  const servers = [listen, listenManage, ...networkListen.map(({ address }) => address)].map(
+    ({ host, port }) =>
+      createServer((socket) => socket.resetAndDestroy()).listen({ port, ...(host !== null && { host }) }),
+  );
+  const outcomes = await Promise.allSettled(servers.map((server) => once(server, 'listening')));
+  for (const server of servers) server.close();
+  return outcomes.every(({ status }) => status === 'fulfilled');
 }

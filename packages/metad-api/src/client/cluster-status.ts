@@ -65,6 +65,8 @@ export interface ClusterStatus {
   readonly stuck_threads: readonly string[];
   /** What the node has refused because of overload in the last 30 s: `read` or `write`. */
   readonly overloaded: readonly string[];
+  /** Nodes of release 0.11.0 do not report their load. */
+  readonly load?: NodeLoad | undefined;
   /** Log lines that the node has dropped since its start. */
   readonly dropped_log_lines: number;
   /** Whether `metad --check` would refuse the node's files as they are now. */
@@ -149,6 +151,17 @@ export interface ClusterStatus {
   /** The unreachable members, each with the reason why it gave no status. Only the node that serves `members` has it. */
   readonly silent?: ById<Silence>;
 }
+
+/** How busy a node is. The rates are means of the last 10 s. */
+export type NodeLoad = {
+  /** The CPU use of the node's process. One core is 100. */
+  readonly cpu_percent: number;
+  /** Completed requests of the metadata API. */
+  readonly reads_per_second: number;
+  /** The open long polls and streams, and their limit. */
+  readonly waiters: number;
+  readonly max_waiters: number;
+};
 
 /** Something that must be replaced, because its expiry stops service. */
 export type Expiry = {

@@ -6,6 +6,7 @@ export type {
   ClusterStatus,
   Expiry,
   InvitedLearner,
+  NodeLoad,
   RefusedLearner,
   Silence,
   UnconfirmedRestore,

@@ -30,6 +30,8 @@ const REPORTED = z.object({
   rewrite: TEXT.nullable(),
   stuck_threads: z.array(TEXT).max(4),
   overloaded: z.array(TEXT).max(4),
+  // Release 0.11.0 does not report it.
+  load: shape.load.optional(),
   dropped_log_lines: shape.dropped_log_lines,
   config_invalid: shape.config_invalid,
   stale: shape.stale,

@@ -21,6 +21,7 @@ import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
+import type { LoadMeter } from '../../process/load.ts';
 import { PACKAGE_VERSION } from '../../process/program.ts';
 import { configOnDisk, droppedLogLines, overloadedKinds, stuckThreads } from '../../process/vitals.ts';
 import { dueExpiries, type ExpirySources, readExpiries, type TrackedExpiry } from './expiries.ts';
@@ -43,6 +44,7 @@ export interface StatusParts extends Pick<ExpirySources, 'otherCredentials'> {
   readonly disk: Pick<DiskReserve, 'space'>;
   readonly memberDisks: Pick<MemberDisks, 'writableBytes'>;
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly loadMeter: Pick<LoadMeter, 'load'>;
   readonly delayMeter: Pick<DelayMeter, 'delays'>;
   readonly slownessWatch: Pick<SlownessWatch, 'slowness' | 'roundTripsMs'>;
   readonly conditions: Pick<VoterConditions, 'faultTolerance' | 'obstacles'>;
@@ -173,6 +175,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
   return {
     stuck_threads: [...stuckThreads()],
     overloaded: overloadedKinds(),
+    load: parts.loadMeter.load,
     dropped_log_lines: droppedLogLines(),
     config_invalid: configOnDisk.isInvalid,
     exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),

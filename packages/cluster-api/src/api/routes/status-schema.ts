@@ -264,6 +264,14 @@ const TYPED = {
     .describe(
       'The kinds of requests, read or write, that the node has refused because of overload in the last 30 s',
     ),
+  load: z
+    .object({
+      cpu_percent: COUNT.describe("The CPU use of the node's process in the last 10 s. One core is 100"),
+      reads_per_second: COUNT.describe('The metadata requests that the node has completed in the last 10 s'),
+      waiters: COUNT.describe('The open long polls and streams'),
+      max_waiters: COUNT.describe('The limit for open long polls and streams'),
+    })
+    .describe('How busy the node is'),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),
   config_invalid: z
     .boolean()
@@ -357,6 +365,8 @@ export const MEMBER_STATUS = z
       passed_over: true,
       leader_priority: true,
       guest_settings: true,
+      // Release 0.11.0 does not report it.
+      load: true,
       exposures: true,
       console_url: true,
       strays: true,

@@ -22,6 +22,7 @@ import {
   type RequestOf,
 } from '../../peers/wire/member-call-table.ts';
 import { HTTP_THREAD_HEAP } from '../../process/heap.ts';
+import { LoadMeter } from '../../process/load.ts';
 import { startLogThread } from '../../process/log-output.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import { ListenError } from '../ports/server-port.ts';
@@ -51,6 +52,8 @@ export interface HttpThreadOptions {
 export interface ServedNode {
   readonly node: Node;
   readonly stateFile: string;
+  /** Whether the node had data when it started. */
+  readonly isRestart: boolean;
   /** The id of the cluster; null if it is not known yet. */
   readonly cluster: () => string | null;
   /** Whether the state includes the last entry of the log. */
@@ -88,6 +91,7 @@ export class HttpThreadHandle {
       return Promise.resolve(MEMBER_CALLS[kind].unanswered('it is not serving'));
     return this.#calls.call(kind, request, { limit: limitOf(kind) });
   }) as MemberCallHandlers;
+  readonly loadMeter = new LoadMeter();
   readonly #options: HttpThreadOptions;
   readonly #worker: Worker;
   readonly #channel: MessagePort;
@@ -115,7 +119,11 @@ export class HttpThreadHandle {
     this.#channel = port1;
     this.#outbox = new Outbox(port1);
     this.#channel.on('message', (message: ToConsensus) => this.#receive(message));
-    const data: HttpThreadData = { config: options.config, appliedVersion: this.#appliedVersion.buffer };
+    const data: HttpThreadData = {
+      config: options.config,
+      appliedVersion: this.#appliedVersion.buffer,
+      load: this.loadMeter.buffer,
+    };
     // Otherwise the HTTP thread might start the log thread, which must outlive the HTTP thread.
     startLogThread();
     this.#worker = startWorker(import.meta.url, 'http-worker', {
@@ -144,14 +152,14 @@ export class HttpThreadHandle {
 
   /** Starts to serve this node on both ports. Resolves when they handle requests. Rejects if the state is unusable. */
   serve(served: ServedNode): Promise<void> {
-    const { node, stateFile } = served;
+    const { node, stateFile, isRestart } = served;
     this.#served = served;
     this.#appliedVersion.set(node.version);
     const serve: ServeMessage = {
       type: 'serve',
       stateFile,
       status: replicaStatus(served),
-      isRestart: node.version > 0,
+      isRestart,
     };
     this.#channel.postMessage(serve);
     this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));

@@ -11,6 +11,7 @@ import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
 import { isReadDamage, mayComeFrom } from '../../node/integrity/errors.ts';
 import { auditLog } from '../../process/audit-log.ts';
+import { LoadMeter } from '../../process/load.ts';
 import { createLogger, type Logger, programOutput } from '../../process/logger.ts';
 import { saveCompiledCode } from '../../process/program.ts';
 import { reasonOf } from '../../process/reason.ts';
@@ -280,7 +281,17 @@ function serveNode(
   signer.start();
   const ownAddress = gatewayAddressOf(config, ports.open.manage[0]?.number ?? 0);
   const directory = new MemberDirectory({ replica, ownAddress, isInvited: config.start.type === 'invited' });
-  const apps = createApps(replica, { config, ports, logger, signer, directory, onError, isRestart });
+  const loadMeter = new LoadMeter(data.load);
+  const apps = createApps(replica, {
+    loadMeter,
+    config,
+    ports,
+    logger,
+    signer,
+    directory,
+    onError,
+    isRestart,
+  });
   replica.serveMembers(
     {
       token: (request) => signer.signForPeer(request),
@@ -370,8 +381,10 @@ function createApps(
     directory,
     onError,
     isRestart,
+    loadMeter,
   }: ServiceOptions & {
     readonly isRestart: boolean;
+    readonly loadMeter: LoadMeter;
     readonly config: NodeConfig;
     readonly signer: Signer;
     readonly directory: MemberDirectory;
@@ -414,6 +427,7 @@ function createApps(
     certificateOf: ({ socket }) => clientNameOf(socket),
     onRequest: (request) => {
       metrics.observe(request);
+      if (request.app === 'metadata') loadMeter.countRead();
       logger.debug(request, 'request');
     },
     onUntrustedProxy: () => metrics.ignoredForwards.inc(),
@@ -429,6 +443,7 @@ function createApps(
     onError,
   });
   setInterval(apps.sweepCaches, CACHE_SWEEP_INTERVAL_MS).unref();
+  loadMeter.start(() => apps.budgets().waits);
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   invitationRoutes(apps.manage.app, replica);

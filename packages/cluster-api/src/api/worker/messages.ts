@@ -20,6 +20,8 @@ export interface HttpThreadData {
   readonly config: NodeConfig;
   /** See AppliedVersion. */
   readonly appliedVersion: SharedArrayBuffer;
+  /** See LoadMeter. */
+  readonly load: SharedArrayBuffer;
 }
 
 /** Consensus thread → HTTP thread: begin to serve. This is the first message, except for a possible `stop`. */

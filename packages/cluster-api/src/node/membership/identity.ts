@@ -49,7 +49,7 @@ export class OwnIdentity {
     this.#loop = founders === null ? this.#createJoinLoop() : this.#createFoundingLoop(founders);
     const { instance, cluster } = this.#identity;
     const { membership } = store.initialState().memberships.at(-1) ?? { membership: EMPTY_MEMBERSHIP };
-    logger.info({ cluster, instance }, describeStart(this.#identity, founders !== null));
+    logger.info({ cluster, instance }, describeStart(this.#identity, config.start, founders !== null));
     const ignored = cluster === null ? null : describeIgnoredStart(config.start, membership);
     if (ignored !== null) logger.warn(ignored);
   }
@@ -197,8 +197,9 @@ export function foundingMembers(
   return new Map([...proposal.membership.nodes].map(([node, { addr }]) => [node, addr]));
 }
 
-export function describeStart({ node, cluster }: NodeIdentity, isFounding: boolean): string {
+export function describeStart({ node, cluster }: NodeIdentity, start: Start, isFounding: boolean): string {
   if (cluster !== null) return `node ${node} continues in its cluster`;
+  if (start.type === 'invited') return `node ${node} joins its cluster as an invited learner`;
   return isFounding
     ? `node ${node} has no data and no cluster yet`
     : `node ${node} waits to be added to a cluster`;

@@ -15,6 +15,7 @@ import { STATUS_ANSWER } from '../../../src/api/routes/status-schema.ts';
 import { loadConfig } from '../../../src/config/load-config.ts';
 import { problemOf } from '../../../src/node/calls/problem.ts';
 import { QuorumContact } from '../../../src/node/consensus/members.ts';
+import { LoadMeter } from '../../../src/process/load.ts';
 import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 import { policyOf } from '../../support/transfer-policy.ts';
 
@@ -153,6 +154,7 @@ describe('metrics', () => {
       statusAnswer(
         statusOf({
           otherCredentials: () => [],
+          loadMeter: new LoadMeter(),
           node: {
             status: () => now,
             state: own,

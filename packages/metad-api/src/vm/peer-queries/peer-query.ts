@@ -50,8 +50,8 @@ export type GatewayQuery = Extract<PeerQuery, { kind: 'gateways' | 'gatewayRepor
 /** The queries that return requests from the log. */
 export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' } | GatewayQuery>;
 
-/** Compiled, because a rollout sends each member the names of all hosts. */
-const COMPILED_QUERY = z.compile(QUERY);
+/** Compiled at its first use, because a rollout sends each member the names of all hosts. */
+let compiledQuery: typeof QUERY | undefined;
 
 export function writeQuery(query: PeerQuery): string {
   return JSON.stringify(query);
@@ -59,5 +59,6 @@ export function writeQuery(query: PeerQuery): string {
 
 /** Returns null if the query is malformed, or of an unknown kind. */
 export function readQuery(text: string): PeerQuery | null {
-  return parseWithSchema(COMPILED_QUERY, text);
+  compiledQuery ??= z.compile(QUERY);
+  return parseWithSchema(compiledQuery, text);
 }

@@ -151,12 +151,13 @@ const ANSWER = z.object({
 });
 export type RequestPage = z.output<typeof ANSWER>;
 
-/** Compiled for speed: a rollout parses a record for each host, from each member. */
-const COMPILED_ANSWER = z.compile(ANSWER);
+/** Compiled for speed: a rollout parses a record for each host, from each member. Compiling would delay a start. */
+let compiledAnswer: typeof ANSWER | undefined;
 
 /** Returns null if the text is no valid page of requests. */
 export function readRequestPage(text: string): RequestPage | null {
-  return parseWithSchema(COMPILED_ANSWER, text);
+  compiledAnswer ??= z.compile(ANSWER);
+  return parseWithSchema(compiledAnswer, text);
 }
 
 /** Returns the text of the page that responds to a query. `version` is that of this node's state. */
