@@ -1932,7 +1932,7 @@ components:
           type:
             - string
             - "null"
-          description: The host that has the address, if it already had the address at the time of the request
+          description: The host that has the address, if it already had the address at the time of the request. For a read from an earlier address, the requested host
         gateway:
           type: string
           description: "For a MAC address: the gateway through which this request came"
@@ -14371,9 +14371,9 @@ paths:
         - schema:
             type: string
             maxLength: 253
-            description: Lists only the requests from the addresses of this host
+            description: Lists only the requests from the addresses of this host, and its reads from earlier addresses
           required: false
-          description: Lists only the requests from the addresses of this host
+          description: Lists only the requests from the addresses of this host, and its reads from earlier addresses
           name: host
           in: query
         - schema:

@@ -116,6 +116,30 @@ describe('the condition of a gateway', skipFor(CHROMIUM ? whyNoHypervisor() : 'c
     await expect.poll(() => ctl('gateway show hv1'), PATIENT).toMatch(/^web .* served/m);
   });
 
+  test("a forbidden request is a refusal, which stays the last request after a change of the host's NIC", async () => {
+    const [nic, next] = ['52:54:00:00:00:15', '52:54:00:00:00:16'];
+    await ctl(`host add db-1 ${nic}@lan --forbid /nodes/db-1/name`);
+    await ctl('put /nodes/db-1/role db');
+    await hypervisor.run(`boot db br0 tap3 ${nic} 10.0.0.15`);
+    await hypervisor.untilPort('tap3', { state: 'served' });
+    expect(await hypervisor.run('ask db 2>&1 || true')).toContain('404');
+    await tab.go('#/hosts?q=db-1');
+    await tab.shows(tab.rows('Hosts'), [expect.stringMatching(/^db-1 refused .* ago 404 /)]);
+    await hypervisor.run('destroy db tap3');
+    await tab.link('db-1').click();
+    await tab.button('Edit host').click();
+    await tab.field('Addresses').fill(`${next}@lan`);
+    await tab.button('Review changes').click();
+    await tab.shows(tab.dialog.locator('.effects'), [
+      expect.stringMatching(/host db-1 .* Gains 1 value \/nodes\/db-1\/role Loses nothing/),
+      expect.stringMatching(/address 52:54:00:00:00:15@lan .* Gains nothing Loses 1 value/),
+    ]);
+    await tab.submit('Save');
+    await tab.go('#/hosts?q=db-1');
+    await tab.shows(tab.rows('Hosts'), [expect.stringMatching(/ ago 404 52:54:00:00:00:16@lan /)]);
+    await ctl('host remove db-1 --yes');
+  });
+
   test('silent, off on purpose, and back', async () => {
     await hypervisor.stopService('run');
     await untilHealth(/gateway hv1 .*\bweb\b/);

@@ -12,7 +12,8 @@ import type { ManagedHost } from './managed-hosts.ts';
 /**
  * The state of a host, by the reads of its guest on all nodes.
  * - `served`: its last read was served, and is still open or less than 10 minutes old.
- * - `refused`: the last read of one of its addresses was refused, or its boot got nothing.
+ * - `refused`: the last read of one of its addresses was refused, or it has only requested missing boot files and
+ *   forbidden values.
  * - `silent`: neither; no node knows of a read in the last 10 minutes.
  */
 export const HOST_STATES = ['served', 'refused', 'silent'] as const;

@@ -20,10 +20,12 @@ export type RequestKind = (typeof REQUEST_KINDS)[number];
  * - `everything`: all paths.
  * - `mapping`: all of its mapping.
  * - `path`: the requested path.
+ * - `rule`: the requested path, although the client's mapping or a forbidding rule specifies it. So it is not one of the paths
+ *   at which software probes for other clouds.
  * - `boot`: the requested path, which is one of cloud-init's. The client has no boot files.
  * - `seed`: the path is a boot file, and the client has none. But the data may stand in for it.
  */
-export type Denial = 'everything' | 'mapping' | 'path' | 'boot' | 'seed' | null;
+export type Denial = 'everything' | 'mapping' | 'path' | 'rule' | 'boot' | 'seed' | null;
 
 /** The value of `TokenAndProxy.proxy` for a request that came through the metadata proxy of OpenStack Neutron. */
 export const NEUTRON = 'neutron';
@@ -208,8 +210,11 @@ export class ClientRecord implements GuestStatus {
   /** When the client was last served, not counting open requests. `lastServed` includes those. */
   servedAt = NEVER;
   refusal: Refusal | null = null;
-  /** Its requests for boot files that it does not have. They are apart from `refusal`, because served guests probe for them too. */
-  emptyBoot: Refusal | null = null;
+  /**
+   * Its requests for boot files that it does not have, and for values that its rules forbid. They are apart from
+   * `refusal`, because served guests make such requests too.
+   */
+  probe: Refusal | null = null;
   /** As of its last request. Null for a client that is not a NIC. */
   place: NicPlace | null = null;
   /** The fingerprint of the key that the gateway used for that request. */

@@ -27,8 +27,11 @@ export const HELD = 0;
 
 type Read = Pick<ObservedRequest, 'request' | 'caller' | 'client' | 'hasEnvelope' | 'access'>;
 
-/** `emptyBoot`: see `ClientRecord.emptyBoot`. Null: the response shows neither that the guest is served nor refused. */
-type Verdict = RefusalCause | 'served' | 'emptyBoot' | null;
+/**
+ * For `emptyBoot` and `forbiddenPath`, see `ClientRecord.probe`. Null: the response shows neither that the guest is served
+ * nor refused.
+ */
+type Verdict = RefusalCause | 'served' | 'emptyBoot' | 'forbiddenPath' | null;
 
 interface Outcome {
   readonly record: ClientRecord | null;
@@ -84,7 +87,8 @@ export class GuestStatusTracker {
     } else if (record?.category.type === 'registered') {
       const verdict = this.#classify(read, record, outcome);
       if (verdict === 'served') this.#serve(read, record, outcome.entry);
-      else if (verdict === 'emptyBoot') this.#noteEmptyBoot(record);
+      else if (verdict === 'emptyBoot') this.#noteProbe(record, 'noBootFiles');
+      else if (verdict === 'forbiddenPath') this.#noteProbe(record, 'noAccess');
       else if (verdict !== null) this.#refuse(record, verdict, status === HELD && read);
     } else if (caller.client !== null) this.#noteUnregistered(read, caller.client, outcome);
   }
@@ -136,8 +140,8 @@ export class GuestStatusTracker {
 
   /**
    * Classifies a read that may have got no data. If the data are just missing, the guest was served. A forbidden path
-   * is a refusal only if the guest was once allowed to read it, because guests also probe for paths that they never
-   * could read.
+   * is a certain refusal only if the guest was once allowed to read it, because guests also probe for paths that they
+   * never could read.
    */
   #classifyAccess(
     read: Read,
@@ -166,6 +170,7 @@ export class GuestStatusTracker {
     const isLost = (withinMs: number) =>
       wasServed && this.#stillRead(read, record, entry, withinMs).length === 0;
     if (denial === 'path') return isLost(OTHER_PATH_MS) ? 'noAccess' : null;
+    if (denial === 'rule') return isLost(OTHER_PATH_MS) ? 'noAccess' : 'forbiddenPath';
     // Operators remove boot files after the first boot. A guest that is served other data then only probes for them.
     if (isLost(RECENT_MS)) return 'noBootFiles';
     return isBootFile(entry.path) ? 'emptyBoot' : null;
@@ -189,7 +194,7 @@ export class GuestStatusTracker {
   #serve({ request, caller }: Read, record: ClientRecord, entry: PathEntry | null): void {
     record.servedAt = this.#log.now();
     record.refusal = null;
-    record.emptyBoot = null;
+    record.probe = null;
     if (caller !== null) this.#proxies.noteServed(request, caller);
     if (entry === null) return;
     entry.wasServed = true;
@@ -197,10 +202,11 @@ export class GuestStatusTracker {
     entry.denial = null;
   }
 
-  #noteEmptyBoot(record: ClientRecord): void {
+  #noteProbe(record: ClientRecord, cause: 'noBootFiles' | 'noAccess'): void {
     const now = this.#log.now();
-    record.emptyBoot ??= new Refusal('noBootFiles', now);
-    record.emptyBoot.repeat(now);
+    record.probe ??= new Refusal(cause, now);
+    record.probe.cause = cause;
+    record.probe.repeat(now);
   }
 
   /** Notes a refusal. `openRead` is the refused request if it stays open, and otherwise false. */

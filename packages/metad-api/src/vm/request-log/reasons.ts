@@ -111,7 +111,12 @@ export function findDenial(entitlement: Entitlement, path: string, hasEnvelope =
   if (!access?.allowsAnything) return 'everything';
   const needsMapping = hasEnvelope || path === ROOT || isAtOrBelow(path, SELF);
   if (needsMapping && guestAccessOf(entitlement, path) === 'forbidden') return 'mapping';
-  return isReadable ? null : 'path';
+  if (isReadable) return null;
+  const rule = access.decidingRule(path);
+  const isSpecified = isAtOrBelow(path, SELF)
+    ? sourcesOf(entitlement, path).length > 0
+    : rule !== null && rule.path !== ROOT;
+  return isSpecified ? 'rule' : 'path';
 }
 
 /** Returns the reason for any error but a 404. */

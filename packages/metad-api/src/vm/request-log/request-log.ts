@@ -247,7 +247,7 @@ export class RequestLog {
       // The next owner of the address has not been served yet. Without a next owner, the address is an unknown client.
       record.servedAt = NEVER;
       record.refusal = null;
-      record.emptyBoot = null;
+      record.probe = null;
     }
   }
 

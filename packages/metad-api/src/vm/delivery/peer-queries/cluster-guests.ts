@@ -20,8 +20,9 @@ const MAX_GUESTS = 500_000;
 interface GuestProblems {
   refusedAt: number;
   cause: RefusalCause | null;
-  /** When it last requested boot files that it does not have. */
+  /** When it last requested boot files that it does not have, and a value that its rules forbid. */
   emptyBootAt: number;
+  forbiddenAt: number;
   /**
    * Whether the last thing that the guest told some member about a path is that it failed to apply the response. It may
    * have told another member of a success since.
@@ -89,7 +90,7 @@ function takePage(text: string, guests: Guests, interval: Interval): PageResult 
  */
 function merge(
   guests: Guests,
-  { client, servedAge, refusal, emptyBootAge, hasFailed }: GuestRow,
+  { client, servedAge, refusal, probe, hasFailed }: GuestRow,
   at: Interval,
 ): void {
   // An age counts from some time in the interval, and is rounded to 1 ms. So take the earliest possible time for the
@@ -98,16 +99,19 @@ function merge(
   // On one node the order is certain: a listed refusal came after the guest was last served there.
   const servedAt = servedAge === null ? -Infinity : Math.min(at.answeredAt - servedAge + 1, refusedAt - 1);
   guests.servedAt.set(client, Math.max(guests.servedAt.get(client) ?? -Infinity, servedAt));
-  if (refusal === null && emptyBootAge === null && !hasFailed) return;
+  if (refusal === null && probe === null && !hasFailed) return;
   const problems = guests.problems.getOrInsertComputed(client, () => ({
     refusedAt: -Infinity,
     cause: null,
     emptyBootAt: -Infinity,
+    forbiddenAt: -Infinity,
     mayHaveFailed: false,
   }));
   if (hasFailed) problems.mayHaveFailed = true;
-  if (emptyBootAge !== null)
-    problems.emptyBootAt = Math.max(problems.emptyBootAt, at.askedAt - emptyBootAge - 1);
+  if (probe !== null) {
+    const field = probe.cause === 'noBootFiles' ? 'emptyBootAt' : 'forbiddenAt';
+    problems[field] = Math.max(problems[field], at.askedAt - probe.age - 1);
+  }
   if (refusal === null || refusedAt < problems.refusedAt) return;
   problems.refusedAt = refusedAt;
   problems.cause = refusal.cause;

@@ -36,12 +36,19 @@ const GUEST = z.tuple([
 /** A guest that has requested boot files that it does not have. */
 const BOOT = z.tuple([
   COUNT, // the index of its row
-  COUNT.nullable(), // the age of its `emptyBoot` in ms; null if the missing files are the real cause of the row's refusal
+  COUNT.nullable(), // the age of its `probe` in ms; null if the missing files are the real cause of the row's refusal
+]);
+
+/** A guest that has requested a value that its rules forbid. */
+const FORBIDDEN = z.tuple([
+  COUNT, // the index of its row
+  COUNT, // the age of its `probe` in ms
 ]);
 
 const ANSWER = z.object({
   guests: z.array(GUEST).max(PAGE_GUESTS),
   boots: z.array(BOOT).max(PAGE_GUESTS).optional(),
+  forbidden: z.array(FORBIDDEN).max(PAGE_GUESTS).optional(),
   next: COUNT.nullable(),
 });
 type WirePage = z.output<typeof ANSWER>;
@@ -51,7 +58,8 @@ export interface GuestRow {
   readonly client: string;
   readonly servedAge: number | null;
   readonly refusal: { readonly cause: RefusalCause; readonly age: number } | null;
-  readonly emptyBootAge: number | null;
+  /** See `ClientRecord.probe`. */
+  readonly probe: GuestRow['refusal'];
   readonly hasFailed: boolean;
 }
 
@@ -59,14 +67,16 @@ export interface GuestRow {
 export function readGuestPage(text: string): { guests: GuestRow[]; next: number | null } | null {
   const page = parseWithSchema(ANSWER, text);
   if (page === null) return null;
-  const boots = new Map(page.boots);
+  const [boots, forbidden] = [new Map(page.boots), new Map(page.forbidden)];
   const guests = page.guests.map(([client, servedAge, refusal, hasFailed = false], at): GuestRow => {
     const boot = boots.get(at);
+    const probeAge = boot ?? forbidden.get(at);
     return {
       client,
       servedAge,
       refusal: refusal && { cause: boot === null ? 'noBootFiles' : refusal[0], age: refusal[1] },
-      emptyBootAge: boot ?? null,
+      probe:
+        probeAge === undefined ? null : { cause: boot == null ? 'noAccess' : 'noBootFiles', age: probeAge },
       hasFailed,
     };
   });
@@ -74,7 +84,7 @@ export function readGuestPage(text: string): { guests: GuestRow[]; next: number 
 }
 
 interface RowStatus extends GuestStatus {
-  readonly emptyBoot: Refusal | null;
+  readonly probe: Refusal | null;
   readonly hasFailed: boolean;
   /** See `KnownGateways.refusedAt`. */
   readonly gatewayRefusedAt?: number;
@@ -84,6 +94,7 @@ interface RowStatus extends GuestStatus {
 class Page {
   readonly #guests: WirePage['guests'] = [];
   readonly #boots: z.output<typeof BOOT>[] = [];
+  readonly #forbidden: z.output<typeof FORBIDDEN>[] = [];
 
   get isFull(): boolean {
     return this.#guests.length === PAGE_GUESTS;
@@ -97,10 +108,13 @@ class Page {
         ? [refusal?.cause ?? null, refusal?.lastingAt(now) ?? NEVER]
         : (['gateway', gatewayRefusedAt] as const);
     const cause = refusedAt !== NEVER && refusedAt >= servedAt ? lastCause : null;
-    const emptyBootAt = status.emptyBoot?.lastingAt(now) ?? NEVER;
-    if (cause === null && servedAt === NEVER && emptyBootAt === NEVER) return;
+    const probedAt = status.probe?.lastingAt(now) ?? NEVER;
+    if (cause === null && servedAt === NEVER && probedAt === NEVER) return;
     if (cause === 'noBootFiles') this.#boots.push([this.#guests.length, null]);
-    else if (emptyBootAt !== NEVER) this.#boots.push([this.#guests.length, now - emptyBootAt]);
+    else if (probedAt !== NEVER) {
+      const list = status.probe?.cause === 'noBootFiles' ? this.#boots : this.#forbidden;
+      list.push([this.#guests.length, now - probedAt]);
+    }
     const row: z.output<typeof GUEST> = [
       client,
       servedAt === NEVER ? null : now - servedAt,
@@ -111,7 +125,12 @@ class Page {
   }
 
   end(next: number | null): WirePage {
-    return { guests: this.#guests, ...(this.#boots.length > 0 && { boots: this.#boots }), next };
+    return {
+      guests: this.#guests,
+      ...(this.#boots.length > 0 && { boots: this.#boots }),
+      ...(this.#forbidden.length > 0 && { forbidden: this.#forbidden }),
+      next,
+    };
   }
 }
 
@@ -127,17 +146,17 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
     const record = log.find(client);
     const now = log.now();
     if (record?.category.type === 'registered') {
-      const { refusal, emptyBoot, hasFailed } = record;
+      const { refusal, probe, hasFailed } = record;
       const gatewayRefusedAt = statuses.gateways.refusedAt(record, now);
       page.add(
         client,
-        { servedAt: record.lastServed(now), refusal, emptyBoot, hasFailed, gatewayRefusedAt },
+        { servedAt: record.lastServed(now), refusal, probe, hasFailed, gatewayRefusedAt },
         now,
       );
     } else if (record?.category.type === 'range' && record.hasFailed) {
       // The guests of a range come and go, so one that has stopped sending requests is left out.
       const isAsking = !record.isSilentSince(now - RECENT_MS);
-      if (isAsking) page.add(client, { servedAt: now, refusal: null, emptyBoot: null, hasFailed: true }, now);
+      if (isAsking) page.add(client, { servedAt: now, refusal: null, probe: null, hasFailed: true }, now);
     }
     if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_COST : CLASSIFYING_COST)) yield;
   }
@@ -146,7 +165,7 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
     // Such an address is included only while it is refused. It can't be served any more.
     const isWanted = cursor >= from && until > now && (refusal?.lastingAt(now) ?? NEVER) !== NEVER;
     if (isWanted && page.isFull) return page.end(cursor);
-    if (isWanted) page.add(client, { servedAt, refusal, emptyBoot: null, hasFailed: false }, now);
+    if (isWanted) page.add(client, { servedAt, refusal, probe: null, hasFailed: false }, now);
     if (meter.shouldYieldAfter(isWanted ? GUEST_COST : SKIPPED_COST)) yield;
   }
   return page.end(null);

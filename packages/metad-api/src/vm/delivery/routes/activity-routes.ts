@@ -18,6 +18,7 @@ import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import { MAX_NETWORKS, readNetwork } from '../../networks/networks.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
+import { machineOf } from '../../request-log/former-records.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { SeenClient } from '../peer-queries/cluster-requests.ts';
 
@@ -100,7 +101,10 @@ export function activityRoutes(app: PortApp, parts: DeliveryParts): void {
     const ids = [...new Set(c.req.valid('query').ids.split(','))];
     const found = feed.read((view) => ids.flatMap((id) => hostWith(view, id)));
     const clusterRequests = deliveryTracker.clusterRequests();
-    const seen = await clusterRequests.ofClients(found.flatMap(({ addresses }) => addresses));
+    const seen = await clusterRequests.ofClients(
+      found.flatMap(({ addresses }) => addresses),
+      found.map(({ machine }) => machine),
+    );
     const hosts = await inTurns(listActivity(found, seen, feed));
     const complete = clusterRequests.nodes.every(
       ({ failureReason, loss, overflows }) => failureReason === null && loss === null && overflows.size === 0,
@@ -161,6 +165,8 @@ function* countNames(
 interface FoundHost {
   readonly id: string;
   readonly name: string;
+  /** See `machineOf`. */
+  readonly machine: string;
   readonly addresses: readonly string[];
   readonly networks: readonly string[];
 }
@@ -169,7 +175,8 @@ function hostWith(view: StateView, id: string): FoundHost[] {
   const registry = view.registry();
   return registry.hostsBy('id', id.toWellFormed(), { limit: 1 }).flatMap((name) => {
     const host = registry.host(name);
-    return host === undefined ? [] : { id, name, addresses: host.addresses, networks: host.networks };
+    if (host === undefined) return [];
+    return { id, name, machine: machineOf(name, host), addresses: host.addresses, networks: host.networks };
   });
 }
 
@@ -189,7 +196,7 @@ function* listActivity(
 
 function activityOf(
   view: StateView,
-  { id, name, addresses, networks }: FoundHost,
+  { id, name, machine, addresses, networks }: FoundHost,
   seen: ReadonlyMap<string, SeenClient>,
 ): HostActivity {
   const registry = view.registry();
@@ -198,7 +205,8 @@ function activityOf(
     const since = registry.binding(address)?.since ?? Number.POSITIVE_INFINITY;
     return seen.get(address)?.requests.filter(({ version, open }) => version >= since || open > 0) ?? [];
   });
-  const [last] = requests.sort((a, b) => b.time - a.time);
+  const fromFormerAddresses = seen.get(machine)?.requests ?? [];
+  const [last] = [...requests, ...fromFormerAddresses].sort((a, b) => b.time - a.time);
   const boot = registry.report(name)?.boot;
   return {
     id,

@@ -20,6 +20,7 @@ import { findRange } from '../../ranges/find-range.ts';
 import { explainNotEnrolled } from '../../records/enrollment.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../request-log/client-record.ts';
+import { machineOf } from '../../request-log/former-records.ts';
 import { isRegistered } from '../../request-log/request-log.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
@@ -32,7 +33,9 @@ const QUERY = z.object({
     .string()
     .max(253, 'expected the name of a host')
     .optional()
-    .describe('Lists only the requests from the addresses of this host'),
+    .describe(
+      'Lists only the requests from the addresses of this host, and its reads from earlier addresses',
+    ),
   address: CLIENT_ADDRESS.optional(),
   unknown: SWITCH.describe(
     'Lists only the last request of each address that has no host, mapping, rules or range, or whose guest is told to retry until its host is registered',
@@ -53,7 +56,9 @@ const REQUEST = z
     host: z
       .string()
       .nullable()
-      .describe('The host that has the address, if it already had the address at the time of the request'),
+      .describe(
+        'The host that has the address, if it already had the address at the time of the request. For a read from an earlier address, the requested host',
+      ),
     gateway: z.string().optional().describe('For a MAC address: the gateway through which this request came'),
     vm: z.string().optional().describe("The hypervisor's name for the VM. May contain arbitrary text"),
     uuid: z.string().optional().describe('The UUID of the VM'),
@@ -121,10 +126,11 @@ export function requestRoute(app: PortApp, parts: DeliveryParts): void {
       ofNobody: query.unknown === 'true',
     };
     const clusterRequests = deliveryTracker.clusterRequests();
-    const seen = await (clients.value
-      ? clusterRequests.ofClients(clients.value)
+    const { names, host } = clients.value;
+    const seen = await (names
+      ? clusterRequests.ofClients(names, host && [host.machine])
       : clusterRequests.latest(options));
-    const { requests, hasMore } = await inTurns(listRequests(seen, options, feed));
+    const { requests, hasMore } = await inTurns(listRequests(seen, { ...options, host }, feed));
     const truncated = hasMore || clusterRequests.hasMore;
     const body = {
       requests,
@@ -139,14 +145,25 @@ export function requestRoute(app: PortApp, parts: DeliveryParts): void {
 /** The work of looking up the owner or the range of an address, in the unit of `StepMeter`. */
 const LOOKUP_COST = 32;
 
+/** The host whose requests are listed. See `machineOf`. */
+interface ListedHost {
+  readonly name: string;
+  readonly machine: string;
+}
+
 function* listRequests(
   seen: ReadonlyMap<string, SeenClient>,
-  { limit, ofNobody }: { readonly limit: number; readonly ofNobody: boolean },
+  {
+    limit,
+    ofNobody,
+    host,
+  }: { readonly limit: number; readonly ofNobody: boolean; readonly host: ListedHost | undefined },
   feed: DeliveryParts['feed'],
 ): Steps<{ readonly requests: readonly GuestRequest[]; readonly hasMore: boolean }> {
   const all = [...seen.values()].flatMap(({ requests }) =>
     requests.sort(newestFirst).slice(0, ofNobody ? 1 : undefined),
   );
+  const formerReads = new Set(host && seen.get(host.machine)?.requests);
   const meter = new StepMeter();
   const requests: GuestRequest[] = [];
   for (const request of yield* sorted(all, newestFirst)) {
@@ -154,23 +171,29 @@ function* listRequests(
     // `ofNobody` requests addresses without a host, a mapping, rules or a range. A member that lags may list an address
     // that has got one of these since.
     if (ofNobody && feed.read((view) => hasOwner(view, request))) continue;
+    // If the host has the address again, the record of the address has the same read.
+    if (formerReads.has(request) && seen.has(request.client)) continue;
     if (requests.length === limit) return { requests, hasMore: true };
-    requests.push(feed.read((view) => requestOf(view, request)));
+    const listed = feed.read((view) => requestOf(view, request));
+    requests.push(host && formerReads.has(request) ? { ...listed, host: host.name } : listed);
   }
   return { requests, hasMore: false };
 }
 
-/** Returns the clients to look up in the request logs, or null if the query specifies neither a host nor an address. */
-function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
+/** Returns the clients to look up in the request logs. There are none if the query has neither a host nor an address. */
+function clientsOf(
+  view: StateView,
+  { host, address, unknown }: Query,
+): Checked<{ readonly names?: readonly string[]; readonly host?: ListedHost }> {
   if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
     return refuse(badRequest('pass only one of host, address and unknown'));
   const client = address === undefined ? null : clientInAnySpelling(address);
   // Requests that identify no client are logged under the sender's address, with the prefix `UNIDENTIFIED`.
-  if (client !== null) return ok([client, UNIDENTIFIED + client]);
-  if (host === undefined) return ok(null);
-  const addresses = view.registry().host(host)?.addresses;
-  return addresses
-    ? ok(addresses)
+  if (client !== null) return ok({ names: [client, UNIDENTIFIED + client] });
+  if (host === undefined) return ok({});
+  const record = view.registry().host(host);
+  return record
+    ? ok({ names: record.addresses, host: { name: host, machine: machineOf(host, record) } })
     : refuse({ reason: 'notFound', message: `there is no host ${JSON.stringify(host)}` });
 }
 

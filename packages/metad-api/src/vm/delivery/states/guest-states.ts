@@ -24,7 +24,8 @@ export interface HostStatus extends Omit<HostStanding, 'asked'> {
 /**
  * What all members knew of the guests at one moment. `statusOf` is the only function that gives a guest its *state*. The
  * host list uses it, and so do the counts behind `/v1/states`, `/v1/guests`, the metrics and `metadctl check health`.
- * - `refused`: one of its addresses was refused after it was last served, or its boot got nothing.
+ * - `refused`: one of its addresses was refused after it was last served, or it has only requested missing boot files
+ *   and forbidden values.
  * - `served`: otherwise, if it has sent a request within `RECENT_MS`.
  * - `silent`: it has not sent a request within `RECENT_MS`.
  *
@@ -93,7 +94,7 @@ export class GuestStates {
   /** Returns the status of a guest: a host with these addresses, or one address without a host. */
   statusOf(addresses: readonly string[]): HostStatus {
     let [cause, failure]: [HostStatus['cause'], Failure | null] = [null, null];
-    let [servedAt, refusedAt, emptyBootAt] = [-Infinity, -Infinity, -Infinity];
+    let [servedAt, refusedAt, emptyBootAt, forbiddenAt] = [-Infinity, -Infinity, -Infinity, -Infinity];
     for (const address of addresses) {
       const addressServedAt = this.#guests.servedAt.get(address) ?? -Infinity;
       servedAt = Math.max(servedAt, addressServedAt);
@@ -102,12 +103,15 @@ export class GuestStates {
       if (problems === undefined) continue;
       if (problems.refusedAt > Math.max(addressServedAt, refusedAt)) ({ cause, refusedAt } = problems);
       emptyBootAt = Math.max(emptyBootAt, problems.emptyBootAt);
+      forbiddenAt = Math.max(forbiddenAt, problems.forbiddenAt);
     }
     // A request for missing boot files is treated as a refusal, with two exceptions. A guest that was served at any address
     // within `RECENT_MS` before it, or since, has only probed for them. And the cause `noAccess` stays, because boot
     // files would not give the guest access.
     if (emptyBootAt > Math.max(servedAt + RECENT_MS, refusedAt) && cause !== 'noAccess')
       [cause, refusedAt] = ['noBootFiles', emptyBootAt];
+    // The first exception also applies to a request for a forbidden value.
+    if (cause === null && forbiddenAt > servedAt + RECENT_MS) [cause, refusedAt] = ['noAccess', forbiddenAt];
     const askedAt = Math.max(servedAt, refusedAt);
     const state = cause !== null ? 'refused' : this.#now - askedAt < RECENT_MS ? 'served' : 'silent';
     return { state, cause, failure, askedAt };

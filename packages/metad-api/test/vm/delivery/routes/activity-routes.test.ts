@@ -111,6 +111,23 @@ test("the activity has each host's last request at any node, but none of an earl
   expect((await node.manage('GET', `/v1/activity?ids=${'a,'.repeat(100)}a`)).status).toBe(400);
 });
 
+test('a host keeps its last request when its address changes', async () => {
+  const node = new ObservedNode();
+  node.start(2);
+  await node.addWeb('web', '10.0.0.1');
+  await node.read('10.0.0.1', '/self', { at: 2 });
+  const { id } = await node.get<ManagedHost>('/v1/hosts/web');
+  for (const [address, host] of [
+    ['10.0.0.2', 'web'],
+    ['10.0.0.1', null],
+  ]) {
+    await node.write('PATCH', '/v1/hosts/web', { addresses: [address] });
+    const { hosts } = await node.get<FleetActivity>(`/v1/activity?ids=${id}`);
+    expect(hosts).toMatchObject([{ asked: expect.any(String), status: 200 }]);
+    expect((await node.requests('host=web')).requests).toMatchObject([{ address: '10.0.0.1', host }]);
+  }
+});
+
 test('the history of one author has the values that this author wrote', async () => {
   const node = new ObservedNode();
   for (const [author, value] of [

@@ -381,6 +381,24 @@ describe('a boot', () => {
   });
 });
 
+test.for(['/self/role/secret', '/roles/web/secret'])(
+  'a guest that only requests the forbidden %s is refused, until any node serves it',
+  async (path) => {
+    const node = await Fleet.served(inRed);
+    const modes = { '/': 0, '/roles/web': 1, '/roles/web/secret': 0 };
+    await node.editHosts({ rules: Object.entries(modes).map(([path, mode]) => ({ path, mode })) });
+    await node.askAll(inRed, { path, at: 3, hosts: [1] });
+    expect(await node.summary()).toBe('red: 5 served');
+    node.clock.advance(11 * 60_000);
+    await node.askAll(inRed, { path, at: 3, hosts: [1] });
+    // The software of the other guests looks for the metadata service of another cloud.
+    await node.askAll(inRed, { path: '/computeMetadata/v1/instance', hosts: [2, 3] });
+    expect(await node.summary()).toBe('red: 0 served, 1 noAccess');
+    await node.askAll(inRed, { hosts: [1] });
+    expect(await node.summary()).toBe('red: 1 served');
+  },
+);
+
 test('a guest of a range counts while it fails to apply, until it recovers at any node or stops asking', async () => {
   const node = new ObservedNode();
   node.start(2);
