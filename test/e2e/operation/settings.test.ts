@@ -157,7 +157,7 @@ test('unknown METAD_ variables cause a warning, except those set by the platform
 });
 
 describe('X-Forwarded-For', () => {
-  test.for([client, `${client}, 10.1.2.3`, `192.0.2.1, ${client}`])(
+  test.for([client, `${client}, 10.1.2.3`])(
     'names the client if this machine is a trusted proxy: %s',
     async (header) => {
       expect(json(await cluster.metadata(FILE, '/', header))).toEqual({ seen: 'by the client' });
@@ -166,6 +166,7 @@ describe('X-Forwarded-For', () => {
 
   test('is refused otherwise', async () => {
     expect((await cluster.metadata(VARIABLES, '/', client)).status).toBe(403);
+    expect((await cluster.metadata(FILE, '/', `192.0.2.1, ${client}`)).status).toBe(403);
   });
 });
 

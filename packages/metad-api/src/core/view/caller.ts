@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { Sender } from '../http/api-request.ts';
 import { inNetwork } from '../http/client-name.ts';
-import { type ClientIp, createClientIp, createProxyCheck } from '../http/ip-address.ts';
+import { type ClientIp, createClientIp, createForwardCheck, createProxyCheck } from '../http/ip-address.ts';
 import type { Problem } from '../http/problem.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { Owner } from './owners.ts';
@@ -65,6 +65,10 @@ const UNTRUSTED_PROXY = refusedProxy(
   "a forwarded request needs X-Forwarded-For from a trusted proxy; set --xff and --trusted_proxies on the nodes, or add the proxy to its network's proxies",
 );
 
+export const UNTRUSTED_HOP = refusedProxy(
+  'X-Forwarded-For shows that a machine which is not a trusted proxy has forwarded this request; list every proxy on the way, or send the request without that header',
+);
+
 /**
  * Identifies callers as the original Metad does: by the peer address, or by `X-Forwarded-For` from a trusted proxy.
  * `vm/callers` extends this class with networks, gateways and OpenStack.
@@ -72,17 +76,21 @@ const UNTRUSTED_PROXY = refusedProxy(
 export class AddressCallers {
   readonly #clientIp: ClientIp;
   readonly #isTrusted: (peerAddress: string) => boolean;
+  readonly #hasOnlyProxies: ReturnType<typeof createForwardCheck>;
 
   constructor(settings: MetadSettings) {
     this.#clientIp = createClientIp(settings);
     this.#isTrusted = createProxyCheck(settings);
+    this.#hasOnlyProxies = createForwardCheck(settings);
   }
 
   identify(request: Sender): Caller {
     const { peerAddress = '' } = request;
     const forwardedFor = request.header('x-forwarded-for');
     if (forwardedFor !== undefined && this.#isTrusted(peerAddress))
-      return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
+      return !forwardedFor.includes(',') || this.#hasOnlyProxies(peerAddress, forwardedFor)
+        ? { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' }
+        : UNTRUSTED_HOP;
     return isForwarded(request) ? UNTRUSTED_PROXY : { client: this.peer(peerAddress), via: 'connection' };
   }
 

@@ -1,10 +1,16 @@
 import { DEFAULT_NETWORK, type StateView } from '@metad/kv-store/internal';
 import type { Sender } from '../../core/http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
-import { createForwardCheck, readAddress } from '../../core/http/ip-address.ts';
+import { readAddress } from '../../core/http/ip-address.ts';
 import { NOT_FOUND, type Problem } from '../../core/http/problem.ts';
 import type { MetadSettings } from '../../core/settings.ts';
-import { AddressCallers, type Caller, isForwarded, refusedProxy } from '../../core/view/caller.ts';
+import {
+  AddressCallers,
+  type Caller,
+  isForwarded,
+  refusedProxy,
+  UNTRUSTED_HOP,
+} from '../../core/view/caller.ts';
 import type { Feed } from '../../core/view/feed.ts';
 import { readOwner } from '../../core/view/owners.ts';
 import { isProxyOf, type Networks } from '../networks/networks.ts';
@@ -48,7 +54,6 @@ interface CallerParts {
  */
 export class Callers extends AddressCallers {
   readonly #parts: CallerParts;
-  readonly #forwardCheck: ReturnType<typeof createForwardCheck>;
   readonly #listeners = new Set<string>();
   #secrets: readonly string[] = [];
 
@@ -56,7 +61,6 @@ export class Callers extends AddressCallers {
   constructor(parts: CallerParts) {
     super(parts.settings);
     this.#parts = parts;
-    this.#forwardCheck = createForwardCheck(parts.settings);
     this.setNeutronSecrets(parts.settings.neutronSecrets ?? []);
   }
 
@@ -137,8 +141,8 @@ export class Callers extends AddressCallers {
   isFromClientItself(request: Sender, { via }: Caller): boolean {
     const forwardedFor = request.header(FORWARDED_HEADER);
     if (via === 'gateway') return (forwardedFor ?? request.header(GUEST_FORWARDED_HEADER)) === undefined;
-    if (via === 'forwarded') return this.#forwardCheck(request.peerAddress, forwardedFor);
-    return via === 'proxy' ? !forwardedFor?.includes(',') : forwardedFor === undefined;
+    // `identify` has refused a request that an unknown proxy has forwarded.
+    return via === 'forwarded' || via === 'proxy' || forwardedFor === undefined;
   }
 
   /**
@@ -173,9 +177,10 @@ export class Callers extends AddressCallers {
       return unidentified('X-Metad-Network is not a single valid network name');
     if (!this.#isProxyOf(network, peerAddress))
       return unidentified(`the sender is not in the "proxies" of the network ${network}`);
-    // Only the last element: a guest may have the address of a proxy, and may have written the elements before it.
-    const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
-    if (address === null) return unidentified('X-Forwarded-For does not end with an address');
+    // Only one element is accepted, because a guest may have the address of a proxy.
+    if (forwardedFor.includes(',')) return { ...UNTRUSTED_HOP, via: 'proxy', namedBy: 'networks', namedAt };
+    const address = readAddress(forwardedFor.trim());
+    if (address === null) return unidentified('X-Forwarded-For is not an address');
     return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
   }
 

@@ -99,7 +99,7 @@ describe('the metadata API over a connection', () => {
     await node.write('PUT', '/v1/data', { a: '1' });
     await node.allow('10.1.0.1', '/');
     const port = await serve(door(node));
-    const lines = 'X-Forwarded-For: 10.9.9.9\r\nx-forwarded-for: 10.1.0.1\r\n';
+    const lines = 'X-Forwarded-For: 10.1.0.1\r\nx-forwarded-for: 127.0.0.2\r\n';
     expect(await exchange(port, `GET /a HTTP/1.1\r\nHost: x\r\n${lines}\r\n`)).toMatch(/^HTTP\/1.1 200 /);
   });
 
@@ -151,7 +151,9 @@ describe('the metadata API over a connection', () => {
     await node.allow('10.1.0.1', '/');
     const port = await serve(door(node));
     expect((await send(port, 'GET', '/a')).status).toBe(404);
-    expect((await send(port, 'GET', '/a', { 'X-Forwarded-For': '10.9.9.9, 10.1.0.1' })).status).toBe(200);
+    expect((await send(port, 'GET', '/a', { 'X-Forwarded-For': '10.1.0.1, 127.0.0.2' })).status).toBe(200);
+    // The guest 10.9.9.9 must not get the data of a proxy that is not listed.
+    expect((await send(port, 'GET', '/a', { 'X-Forwarded-For': '10.9.9.9, 10.1.0.1' })).status).toBe(403);
   });
 
   test('notices that a waiting client disconnects', async () => {

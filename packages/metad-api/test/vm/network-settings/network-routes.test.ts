@@ -175,7 +175,7 @@ describe('behind a proxy', () => {
     const node = await openNode(TRUSTING, { onUnidentified });
     const requests = [
       ...['green', 'unknown', 'red, red', 'red, blue', 'RED', ''].map((name) => viaProxy(name)),
-      ...['', 'guest', `${ADDRESS},`, `${ADDRESS}@blue`].map((header) => viaProxy('red', header)),
+      ...['', 'guest', `${ADDRESS}@blue`].map((header) => viaProxy('red', header)),
       viaProxy('blue', ADDRESS, '192.0.2.2'),
       viaProxy('default', ADDRESS, '192.0.2.2'),
       viaProxy('red', ADDRESS, '192.0.2.16'),
@@ -193,11 +193,11 @@ describe('behind a proxy', () => {
     expect(await node.secret(sent)).toBe('default');
   });
 
-  test('a guest with the address of a proxy is only a guest', async () => {
+  test('a guest with the address of a proxy is only a guest, and may forward nothing', async () => {
     const node = await openNode(TRUSTING);
     await node.register('twin', `${PROXY}@red`, { session: 'reported' });
     const forged = viaProxy('red', `${ADDRESS}, ${PROXY}`);
-    expect([await node.secret(viaProxy('red', PROXY)), await node.secret(forged)]).toEqual(['twin', 'twin']);
+    expect([await node.secret(viaProxy('red', PROXY)), await node.secret(forged)]).toEqual(['twin', 403]);
     expect((await node.askToken(forged)).status).toBe(403);
   });
 
